@@ -2,7 +2,7 @@
 // example, calls every context "default". Sending a key or token and changing the cluster both require the result.
 import { readJournal } from "../cluster/journal";
 import { KubeError, type KubeReader } from "../cluster/kubeClient";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { kubectl, setConfig } from "../config/commands";
 import { configKey } from "../config/configSchema";
 import type { RemedyPart } from "../config/remedy";

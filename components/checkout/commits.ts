@@ -9,7 +9,7 @@ import { replicaFloorEdit } from "./replicaFloorEdit";
 import { talosEdit } from "./talosEdit";
 import { variablesEdit } from "./variablesEdit";
 import { applicationEdit, valuesFileEdit } from "./overrideEdit";
-import { amount } from "../cluster/text";
+import { amount } from "../text/text";
 
 /** One commit that this program plans to make in the user's checkout. */
 export interface PlannedCommit {

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { mutating } from "../cluster/failpoint";
 import { refusal } from "../run/landRefusal";
-import { gitEnvironment } from "../cluster/gitIgnore";
+import { gitEnvironment } from "../local/gitIgnore";
 
 const TIMEOUT_MS = 30_000;
 

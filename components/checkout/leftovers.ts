@@ -6,7 +6,7 @@ import type { CheckoutState } from "./checkoutState";
 import { changeGit, git } from "./git";
 import { refusal } from "../run/landRefusal";
 import { plannedCommits } from "./commits";
-import { temporaryPathFor } from "../cluster/privateFile";
+import { temporaryPathFor } from "../local/privateFile";
 import { git as gitCommand } from "../config/commands";
 
 /**

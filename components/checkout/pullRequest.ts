@@ -1,5 +1,5 @@
 import { deliveryOf } from "../release/deliveryOf";
-import { amount } from "../cluster/text";
+import { amount } from "../text/text";
 import type { ReleaseName } from "../release/release";
 import { lastDone, type JournalEntry } from "../cluster/journal";
 

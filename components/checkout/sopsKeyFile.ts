@@ -3,7 +3,7 @@ import { lstatSync, readFileSync, rmSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
 import { mutating } from "../cluster/failpoint";
 import { type KeySecretRef, shareNames } from "../openbao/keys/keySecret";
-import { temporaryPathFor, replacePrivateFile } from "../cluster/privateFile";
+import { temporaryPathFor, replacePrivateFile } from "../local/privateFile";
 import { readCommittedFile } from "./changeSet";
 import { assertUsable, readCheckoutState, type CheckoutState } from "./checkoutState";
 import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit";

@@ -1,6 +1,6 @@
 // Lets a command use the code of the steps without Pulumi. The command holds the Lease, and prints its messages itself.
 import { isDeadLocalProcess, runIdentity } from "../cluster/lease";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import type { Place } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
 import { remedyOf, type RemedyPart } from "../config/remedy";

@@ -1,7 +1,7 @@
 // Obtains the passphrase of an existing stack, once for all Pulumi commands of a run.
 import { createDecipheriv, pbkdf2Sync } from "node:crypto";
 import { resolve } from "node:path";
-import { readTextFile } from "../cluster/textFile";
+import { readTextFile } from "../local/textFile";
 import { docsPath } from "../config/commands";
 import {
   isPassphraseExported,

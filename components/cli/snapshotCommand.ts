@@ -1,6 +1,6 @@
-import { ignoreOutput } from "../cluster/gitIgnore";
+import { ignoreOutput } from "../local/gitIgnore";
 import { KubeError } from "../cluster/kubeClient";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { localPath } from "../config/carryConfig";
 import { docsPath } from "../config/commands";
 import type { Facts, StepContext } from "../run/step";

@@ -6,7 +6,7 @@ import type { KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import type { Policy } from "./networkPolicies";
 import { POLICY_NAME } from "./raftPolicyObjects";
-import { clean } from "./text";
+import { clean } from "../text/text";
 
 export type Destination = "the API server" | "DNS";
 

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
-import { clean } from "./text";
+import { clean } from "../text/text";
 import { readFileSync } from "node:fs";
 
 /**

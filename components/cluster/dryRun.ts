@@ -2,7 +2,7 @@ import { listAt, textAt } from "./fields";
 import { KubeError, type KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import { collectionPath } from "./paths";
-import { clean } from "./text";
+import { clean } from "../text/text";
 
 /**
  * A write that a later stage will make: it creates `object`, or, if `patch` is set, merge-patches the object

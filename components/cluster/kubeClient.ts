@@ -5,7 +5,7 @@ import { mutating } from "./failpoint";
 import { shareCredentialPlugin } from "./credentialPlugin";
 import { useEnvironmentProxy, isLoopback } from "./environmentProxy";
 import { readKubeConfigFiles } from "./kubeConfigFiles";
-import { guardEnvironment } from "./nodeEnvironment";
+import { guardEnvironment } from "../local/nodeEnvironment";
 import {
   changesNothing,
   isTransient,

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve, sep } from "node:path";
 import { parse, YAMLParseError } from "yaml";
 import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
-import { readTextFile } from "./textFile";
+import { readTextFile } from "../local/textFile";
 
 type Fields = Record<string, unknown>;
 

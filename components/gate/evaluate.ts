@@ -13,7 +13,7 @@ import type { ClusterState } from "./read/clusterState";
 import { describeSeal } from "./derived/seal";
 import { unreadRemedy } from "./unreadRemedy";
 import { waiverFindings, waiverOf, withWaiverNotes } from "./waivers";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { isGuessed, UNREADABLE_WAIVER } from "../config/readableConfig";
 import { setConfig } from "../config/commands";
 

@@ -1,4 +1,4 @@
-import { amount, clean } from "../cluster/text";
+import { amount, clean } from "../text/text";
 import type { Place } from "../config/commands";
 import type { ConfigFinding } from "../config/configRule";
 import { remedyLines, type Remedy } from "../config/remedy";

@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ConfigResult } from "../config/readConfig";
 import type { JournalEntry } from "../cluster/journal";
 import { type KubeReader, kubeReader } from "../cluster/kubeClient";
-import { grpcDebugWarning } from "../cluster/nodeEnvironment";
+import { grpcDebugWarning } from "../local/nodeEnvironment";
 import { outlastLease } from "./abandonedLease";
 import type { Row } from "./checks/check";
 import { evaluate, type Gate } from "./evaluate";

@@ -1,6 +1,6 @@
 import type { Stage } from "../config/configSchema";
 import type { Outcome, Row } from "./checks/check";
-import { amount, clean } from "../cluster/text";
+import { amount, clean } from "../text/text";
 import { docsPath, own, rollback, type Command } from "../config/commands";
 import { remedyText } from "../config/remedy";
 import type { RollbackMode } from "../config/rollbackMode";

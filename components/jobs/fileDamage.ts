@@ -3,7 +3,7 @@
 import { docsPath, kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
 import type { Facts, StepContext } from "../run/step";
-import { amount } from "../cluster/text";
+import { amount } from "../text/text";
 
 /** ENTRY_PATTERN of migrate.sh, for a whole line. */
 const ENTRY_LINE =

@@ -3,7 +3,7 @@ import { nameOf } from "../cluster/fields";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import type { StepContext } from "../run/step";
 import { NOTE } from "../run/stepEvents";
 import { SCRIPT_CONTAINER } from "./jobResult";

@@ -1,7 +1,7 @@
 // Checks the token permissions and the leases that stage harden and Raft snapshots depend on. The preflight
 // checks and the steps share this file, so that both test the same conditions and print the same remedies.
 import { textsAt } from "../cluster/fields";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { listNamespaces } from "./namespaces";
 import { encodePath, type OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";

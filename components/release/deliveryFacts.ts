@@ -8,7 +8,7 @@ import type { HelmPlace } from "./record/helmName";
 import type { Obstacle } from "../run/step";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PlannedWrite } from "../cluster/dryRun";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,

@@ -2,7 +2,7 @@ import { at, labelsAt, listAt, nameOf, textAt } from "../cluster/fields";
 import { managersOf, ownersOf } from "../cluster/fieldOwners";
 import { itemsOf, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { applicationsOf, describeApplication, isTracked } from "./argocd/argoApplications";
 import { helmOwnerOf } from "./record/helmName";
 import type { ReleaseName } from "./release";

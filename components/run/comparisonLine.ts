@@ -1,6 +1,6 @@
 // The sentences that end a comparison. They count items, which are what OpenBao's API shows. The word "entry" is kept for
 // the storage entries that are copied.
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import type { Comparison, TrialComparison } from "../cluster/stepFacts";
 import { Refused, type StepContext } from "./step";
 

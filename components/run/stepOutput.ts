@@ -1,5 +1,5 @@
 // Formats what a step writes to standard error.
-import { cutLines } from "../cluster/text";
+import { cutLines } from "../text/text";
 import { own, type Place } from "../config/commands";
 import { remedyLines, type Remedy } from "../config/remedy";
 import { escapeEventLines, formatEvents, type MessageKind } from "./stepEvents";

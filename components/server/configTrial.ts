@@ -2,7 +2,7 @@
 import type { V1PodSpec } from "@kubernetes/client-node";
 import { at } from "../cluster/fields";
 import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { docsPath, rollback } from "../config/commands";
 import type { JobResult } from "../jobs/jobResult";
 import { parsedConfig } from "../openbao/config/configBlocks";

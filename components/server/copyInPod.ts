@@ -7,7 +7,7 @@ import { OUR_LABELS } from "../cluster/fieldOwners";
 import { isTransient, KubeError, removeIfExists, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { CONFIG_FOLDER, SCRIPTS_SECRET, templateWithCopy } from "../jobs/copyTemplate";
 import { readJobScripts } from "../jobs/jobFiles";
 import { removeOwnJob, type JobSettings, type NodeJob } from "../jobs/nodeJob";

@@ -3,7 +3,7 @@
 // "@start N". At start 1 the server is empty and receives the snapshot. At start 2 it is unsealed with the
 // user's seal. Start 3 happens only if another image is tested.
 import { isEntryOf } from "../cluster/journal";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { drillJob } from "../jobs/stepJobs";
 import { drillConfigs } from "../openbao/config/loopbackConfig";
 import { unsealMethodOf } from "../openbao/keys/unsealMethod";

@@ -1,7 +1,7 @@
 // Detects repeated Raft elections in the servers' logs. A leader that cannot reach a majority within its
 // leader lease (0.5 s times performance_multiplier) steps down. On servers that lack CPU this repeats,
 // because each new leader first has to load all mounts and leases.
-import { amount } from "../cluster/text";
+import { amount } from "../text/text";
 import { docsPath } from "../config/commands";
 import { SERVER_DEFAULT_MULTIPLIER } from "../config/raftClusterConfig";
 import type { Remedy } from "../config/remedy";

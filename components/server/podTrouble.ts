@@ -5,7 +5,7 @@ import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { docsPath } from "../config/commands";
 import { FENCE_TEXT } from "../jobs/stepJobs";
 import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/podWarnings";

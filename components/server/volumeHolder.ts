@@ -6,7 +6,7 @@ import { at, nameOf, textAt, textsAt } from "../cluster/fields";
 import { KubeError, removeIfExists } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import { buildJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
 import { withImageUser } from "../jobs/podSecurity";
 import { probeResources } from "../jobs/start/podResources";

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import type { PassedGate } from "../gate/gate";
 import { isPastOldServer } from "../gate/derived/progress";
 import { SETTINGS_NAME, storeSettings } from "../run/storedSettings";

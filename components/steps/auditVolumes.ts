@@ -3,7 +3,7 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dirname, relative } from "node:path/posix";
 import { KubeError } from "../cluster/kubeClient";
 import { serverContainer } from "../cluster/serverContainer";
-import { clean } from "../cluster/text";
+import { clean } from "../text/text";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { auditDevices } from "../openbao/config/serverConfig";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult";

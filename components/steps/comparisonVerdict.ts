@@ -6,7 +6,7 @@
 import { isEntryOf } from "../cluster/journal";
 import { phaseOf } from "../run/phase";
 import type { Facts, NotCompared } from "../cluster/stepFacts";
-import { amount } from "../cluster/text";
+import { amount } from "../text/text";
 import { docsPath, bao as baoCommand, setConfig } from "../config/commands";
 import {
   compareInventory,

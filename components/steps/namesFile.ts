@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { replacePrivateFile } from "../cluster/privateFile";
+import { replacePrivateFile } from "../local/privateFile";
 import type { StepContext } from "../run/step";
 
 /**

@@ -4,7 +4,7 @@ import type { EveryStep } from "../cluster/stepFacts";
 import { loadKubeConfig, KubeError, kubeReader } from "../cluster/kubeClient";
 import { armFailpoint } from "../cluster/failpoint";
 import { Journal, isEntryOf } from "../cluster/journal";
-import { reportLine } from "../cluster/text";
+import { reportLine } from "../text/text";
 import { LeaseHeld, runIdentity, withLease } from "../cluster/lease";
 import { removeLeftJobs } from "../jobs/leftJobs";
 import type { OpenBao } from "../openbao/openBaoClient";

@@ -40,7 +40,7 @@ import { prepareRepeat } from "./repeatOutage";
 import { rehearseIn, totalSeconds, wholeMigrationTable, type TimedMigration } from "./wholeMigration";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { runCommand } from "../tools/runCommand";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 import { distantKubeconfig } from "../cluster/slowLink";
 import { roundTripProblem } from "../options/roundTrip";
 

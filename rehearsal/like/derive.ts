@@ -19,7 +19,7 @@ import { parseSeal, sealText, type SourceSeal } from "../options/seal";
 import { likePods } from "./likePods";
 import { likeServerConfig } from "./likeServerConfig";
 import type { Production } from "./production";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 import { rehearsesHarden } from "../../components/gate/derived/rehearsableHarden";
 

@@ -5,7 +5,7 @@ import { statefulSetView } from "../../components/cluster/readWorkload";
 import { serverContainer } from "../../components/cluster/serverContainer";
 import type { Hook } from "../options/seal";
 import { notRehearsedLine } from "./likeServerConfig";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 
 const PROBE_NUMBERS = [
   "initialDelaySeconds",

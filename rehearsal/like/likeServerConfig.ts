@@ -4,7 +4,7 @@ import { configBlocks, field, isMap, type ServerConfig } from "../../components/
 import { configMap } from "../../components/openbao/config/mergedConfig";
 import { apiListener, auditDevices, sourceStorage } from "../../components/openbao/config/serverConfig";
 import { AUDIT_SINK } from "../source/jwtIssuer";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 
 const SWITCH = /^(?:true|false|[01])$/;
 const COUNT = /^\d{1,7}$/;

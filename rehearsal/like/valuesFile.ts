@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { stringify } from "yaml";
-import { readTextFile } from "../../components/cluster/textFile";
+import { readTextFile } from "../../components/local/textFile";
 import { readYamlMaps } from "../source/sourceParts";
 
 const WRITTEN = /^# written: ([0-9a-f]+)\r?\n/m;

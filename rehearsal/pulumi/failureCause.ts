@@ -1,6 +1,6 @@
 // Extracts the cause of a failed stage from its output. Remedies are left out, because their commands refer
 // to the stack dev, which exists only in the run's folder, so the user could not run them.
-import { clean } from "../../components/cluster/text";
+import { clean } from "../../components/text/text";
 import { STOPPED } from "../../components/gate/report";
 import { errorLines } from "./errorLines";
 

@@ -5,7 +5,7 @@ import { listAt, nameOf, numberAt, textAt } from "../../components/cluster/field
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
-import { clean } from "../../components/cluster/text";
+import { clean } from "../../components/text/text";
 import { SOURCE_NAMESPACES } from "../source/install";
 import type { ClusterLogs } from "./runReport";
 

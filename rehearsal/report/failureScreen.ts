@@ -1,7 +1,7 @@
 // The last screen of a failed rehearsal: what failed and why, that production is not affected, and where to read more.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { clean } from "../../components/cluster/text";
+import { clean } from "../../components/text/text";
 import { prose } from "../../components/gate/status/statusText";
 import { decisiveClaims } from "../claims/claim";
 import type { ClusterLogs, RunReport } from "./runReport";

@@ -1,5 +1,5 @@
 // Turns the output of a failed `docker info` or `kind create cluster` into its cause and a remedy.
-import { clean } from "../../components/cluster/text";
+import { clean } from "../../components/text/text";
 import type { MissingItem } from "../tools/tools";
 
 const MAX_LINE = 400;

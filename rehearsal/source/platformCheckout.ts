@@ -10,7 +10,7 @@ import {
   VALUES_FILE,
   type SourceVariant,
 } from "./platformFiles";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 import { isolatedGitEnv } from "../tools/isolatedGit";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 

@@ -11,7 +11,7 @@ import { takeLock } from "./lock";
 import { linkPlugins, arePluginsLinked } from "./pluginHome";
 import { releaseOnSignal } from "./releaseOnSignal";
 import { partOf, toolList, type DebianSource, type GoSource, type ToolPart } from "./toolList";
-import { amount } from "../../components/cluster/text";
+import { amount } from "../../components/text/text";
 
 export { pulumiHome, toolPath } from "./locate";
 export { commandPlugin, pulumiEnv } from "./pluginHome";

@@ -16,7 +16,9 @@ const LAYERS = {
     ["run"],
     ["openbao"],
     ["cluster"],
+    ["local"],
     ["config"],
+    ["text"],
   ],
   rehearsal: [
     ["rehearse.ts", "setup.mjs", "kind.yaml", "bench"],

@@ -1,7 +1,7 @@
 // Tells the user of `init` which migration was adopted, and what to type next.
 import { isDeepStrictEqual } from "node:util";
 import { currentEntries } from "../../cluster/journal";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, own } from "../../config/commands";
 import { configKey, type MigrationConfig, REHEARSAL_STACK } from "../../config/configSchema";
 import type { ClusterAccess } from "../../gate/read/clusterState";

@@ -6,7 +6,7 @@ import { git, gitErrorText } from "../../checkout/git";
 import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit";
 import { plain, yamlFile } from "../../checkout/yamlFile";
 import { at, nameOf, textAt } from "../../cluster/fields";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { configSchema } from "../../config/configSchema";
 import { prose } from "../../gate/status/statusText";
 import type { ValuesSource } from "../../release/landing";

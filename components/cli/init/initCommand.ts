@@ -1,6 +1,6 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import {
   own,
   removeConfig,
@@ -46,7 +46,7 @@ import {
   resolveTokenFile,
 } from "./accessQuestions";
 import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack";
-import { addIgnoreRules } from "../../cluster/gitIgnore";
+import { addIgnoreRules } from "../../local/gitIgnore";
 import { acceptsOneNode } from "./roomQuestion";
 import { isFromVaultChart } from "../../cluster/serverContainer";
 import { SWITCH_CHART, VAULT_CHART } from "../../gate/checks/cluster/vaultChart";

@@ -1,7 +1,7 @@
 // Validates the file of `init --key-file`, before anything is written.
 import { keyFilePath } from "../../config/keyConfig";
 import { readKeyFile } from "../../openbao/keys/keyFile";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import type { Discovered } from "./discover";
 import { chooseUnsealMethod, type Answers, type KeyFileAnswer } from "./stackText";
 import { absolutePath } from "./project";

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { isPassphraseExported, PASSPHRASE_VARIABLE, passphrasePath } from "../../config/savedPassphrase";
 import { prose } from "../../gate/status/statusText";
 import { savedPassphraseEnv, type PassphraseEnv, type Terminal } from "../passphrase";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 
 /** A terminal that can also print. */
 export interface InitTerminal extends Terminal {

@@ -3,11 +3,11 @@ import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { readTextFile } from "../../cluster/textFile";
+import { readTextFile } from "../../local/textFile";
 import { PROJECT_ROOT } from "../../config/projectRoot";
 import { stackFile, stackValues } from "../stackFile";
 import { outputFiles } from "./stackText";
-import { addIgnoreRules } from "../../cluster/gitIgnore";
+import { addIgnoreRules } from "../../local/gitIgnore";
 import { REHEARSAL_STACK } from "../../config/configSchema";
 
 const SETTINGS = ["Pulumi.yaml", "Pulumi.dev.yaml", "Pulumi.prod.yaml"];

@@ -1,9 +1,9 @@
 // Counts and saves what `rollback --discard-writes` will lose. Raft may be broken at that point, so a failure
 // here never stops the rollback.
 import { join } from "node:path";
-import { replacePrivateFile } from "../../cluster/privateFile";
+import { replacePrivateFile } from "../../local/privateFile";
 import type { KubeReader } from "../../cluster/kubeClient";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import { briefingRow } from "../../gate/approval/briefing";
 import { withLiveAccess } from "../../gate/read/liveAccess";
@@ -17,7 +17,7 @@ import { print } from "../terminal";
 import { readStatus } from "../statusCommand";
 import { readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { lastNamespaceUid } from "../askPulumi";
 

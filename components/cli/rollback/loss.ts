@@ -1,5 +1,5 @@
 // Works out what `rollback --discard-writes` will lose, and what it may lose without anybody being able to count it.
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import { briefingRow } from "../../gate/approval/briefing";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { hiddenByFailedListing } from "../../openbao/inventory/failedListings";

@@ -1,6 +1,6 @@
 import { LeaseHeld } from "../../cluster/lease";
-import { ignoreOutput } from "../../cluster/gitIgnore";
-import { amount, clean } from "../../cluster/text";
+import { ignoreOutput } from "../../local/gitIgnore";
+import { amount, clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
 import { askToSet, remedyText } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";

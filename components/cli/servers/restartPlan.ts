@@ -1,7 +1,7 @@
 // Decides whether the outdated pods may be replaced, and whether a snapshot is due first.
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { nextStartOf } from "../../gate/diagnosis/nextStart";

@@ -10,7 +10,7 @@ import { valueOr } from "../../gate/read/observed";
 import { isHeld } from "../../gate/read/cluster/readLease";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { sharesWereDistributed } from "../../gate/derived/seal";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { NoKey } from "../../openbao/keys/keySecret";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";

@@ -1,7 +1,7 @@
 // Keeps the command alive when its terminal closes, and tells the steps about it (run/unwatched.ts).
 import { rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 import { runIdentity } from "../../cluster/lease";
 import { WATCHER_FILE } from "../../run/unwatched";
 

@@ -8,7 +8,7 @@ import { stripVTControlCharacters } from "node:util";
 import { pulumiEnvironment } from "../askPulumi";
 import type { Progress } from "./progress";
 import { removeEvents, STEP_EVENTS } from "../../run/stepEvents";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 
 type Env = Readonly<Record<string, string>>;
 

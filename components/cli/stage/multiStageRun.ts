@@ -22,7 +22,7 @@ import {
 } from "./stageRun";
 import type { Decision } from "../../gate/approval/decisions";
 import { askDecision } from "../decide";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { offerRehearsal } from "./rehearsalOffer";
 
 /**

@@ -2,7 +2,7 @@
 // requests to the user.
 import { stripVTControlCharacters } from "node:util";
 import { at } from "../../cluster/fields";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { STOPPED } from "../../gate/report";
 import { prose, type Paint } from "../../gate/status/statusText";
 import { STEP_INPUT } from "../../run/stepInput";

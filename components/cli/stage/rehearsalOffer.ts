@@ -1,4 +1,4 @@
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { prose } from "../../gate/status/statusText";
 import { askDecision } from "../decide";
 import type { RehearsalCluster } from "../localRehearsal";

@@ -6,10 +6,10 @@ import { hostname, uptime } from "node:os";
 import { join } from "node:path";
 import type { JournalEntry } from "../../cluster/journal";
 import { isDeadLocalProcess, processExists, runIdentity } from "../../cluster/lease";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { pulumi, stackCommandLine } from "../../config/commands";
 import { prose } from "../../gate/status/statusText";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 
 export interface StackLock {
   readonly url: string;

@@ -10,7 +10,7 @@ import type { Status } from "../../gate/status/status";
 import type { StageArguments } from "./stageArguments";
 import { prose } from "../../gate/status/statusText";
 import { own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
-import { createIgnoredFolder } from "../../cluster/gitIgnore";
+import { createIgnoredFolder } from "../../local/gitIgnore";
 import type { Decision } from "../../gate/approval/decisions";
 import type { RehearsalCluster } from "../localRehearsal";
 

@@ -4,7 +4,7 @@ import { structuredPatch } from "diff";
 import { lastDone } from "../../cluster/journal";
 import { at } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
 import { reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
 import { cacheSetting } from "../../openbao/config/cacheSetting";

@@ -1,6 +1,6 @@
 // Words as questions those findings that need a decision from the user, and not a repair.
 import { z } from "zod";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { Row } from "../checks/check";
 import type { Gate } from "../evaluate";
 import { shownRows } from "../findingLines";

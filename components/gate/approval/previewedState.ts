@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { planDigest } from "../../run/evidence/planDigest";
 import type { Gate } from "../evaluate";
 import type { Observed } from "../read/observed";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { planPartsOf } from "../derived/planParts";
 
 /** The facts that a preview saw, by name. Each value is a short text that contains no secret. */

@@ -1,5 +1,5 @@
 // The part of the status that says what the next failure of a server would mean for clients.
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import type { Diagnosis } from "../diagnosis/diagnosis";

@@ -6,7 +6,7 @@ import { programDigest } from "../../run/evidence/programDigest";
 import { migrationMethod } from "../../config/migrationMethod";
 import { planSteps } from "../../run/plan";
 import { valueOr } from "../read/observed";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { server0 } from "./progress";
 import { helmReleaseOf } from "../../release/release";
 import type { StatefulSetView } from "../../cluster/readWorkload";

@@ -1,6 +1,6 @@
 import { isEntryOf } from "../../cluster/journal";
 import type { MigrationConfig } from "../../config/configSchema";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { TRIAL } from "../../jobs/stepJobs";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { recordedUnsealMethod, unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";

@@ -1,6 +1,6 @@
 // Diagnoses a server that is running but has found no initialised store.
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, kubectl } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

@@ -2,7 +2,7 @@
 // or the server's own log has to confirm it.
 import { isForward } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, kubectl, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

@@ -1,7 +1,7 @@
 // Predicts whether a new pod would open the existing store. The chart uses updateStrategy OnDelete, so the
 // running pod may have an older image and config than the next pod will get.
 import { isEntryOf } from "../../cluster/journal";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { tagOf } from "../../openbao/imageTag";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";

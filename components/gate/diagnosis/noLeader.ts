@@ -1,5 +1,5 @@
 // Diagnoses a Raft cluster that has unsealed nodes but no active node.
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import { partsOf } from "../../config/remedy";
 import { valueOr } from "../read/observed";

@@ -1,5 +1,5 @@
 // Diagnoses a return to the old Helm values once the data is on Raft.
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import { own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

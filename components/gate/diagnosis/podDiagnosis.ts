@@ -1,6 +1,6 @@
 // Diagnoses a single server pod.
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, kubectl } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

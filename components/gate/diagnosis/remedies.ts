@@ -1,7 +1,7 @@
 // The remedies that several states of the diagnosis share.
 import { isDeepStrictEqual } from "node:util";
 import { isEntryOf } from "../../cluster/journal";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { kubectl, own, type Command } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

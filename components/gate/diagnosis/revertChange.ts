@@ -1,6 +1,6 @@
 // Builds the instructions for reverting a change of the chart or its values that prevents the server from
 // opening its store. The instructions depend on the tool that applies the chart.
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

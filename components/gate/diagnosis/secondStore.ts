@@ -1,7 +1,7 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
 // next to the old file storage, and a person or a tool may then initialise that empty store.
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { newestProof } from "../../openbao/keys/unsealMethod";

@@ -1,6 +1,6 @@
 // Diagnoses a server that is running but gives no usable answer. It may still serve its clients, so no
 // finding here claims that it is down, and no remedy restarts it.
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";

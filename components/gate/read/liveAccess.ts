@@ -2,7 +2,7 @@
 // here depends on the Pulumi SDK.
 import { awaitCredentials } from "../../cluster/credentialPlugin";
 import { loadKubeConfig, kubeReader, type KubeReader } from "../../cluster/kubeClient";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
 import { locateRelease, renderedName } from "../../release/locateRelease";

@@ -2,7 +2,7 @@ import { KubeError } from "../../cluster/kubeClient";
 import { isBusy, OpenBaoUnreachable } from "../../openbao/openBaoClient";
 import { RateLimited } from "../../openbao/quota/rateLimited";
 import { setReadTimeout } from "../../cluster/link/retryAfter";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 
 /** A value that was read from the cluster or another source, or the reason why it could not be read. */
 export type Observed<T> =

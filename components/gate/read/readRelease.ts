@@ -1,6 +1,6 @@
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { effectiveValues, type LastApply, type Release } from "../../release/release";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { at, booleanAt, textAt } from "../../cluster/fields";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { serviceValuesIn } from "../../release/values/serviceValues";

@@ -1,7 +1,7 @@
 // Chooses the command that the user should run next, based on the journal and the diagnosis of the server.
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { EveryStep, MergeRequest } from "../../cluster/stepFacts";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath, own, rollback, type Command } from "../../config/commands";
 import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode";

@@ -1,7 +1,7 @@
 // Works out the status of the migration and the next command to run. The `status` command and the preflight
 // gate's report both use it.
 import { type JournalEntry } from "../../cluster/journal";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { commandLine, type Place } from "../../config/commands";
 import { MIGRATION_STAGES, STAGES, type MigrationConfig, type Stage } from "../../config/configSchema";
 import { programVersion } from "../../config/programVersion";

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import wrapAnsi from "wrap-ansi";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { commandLine, type Place } from "../../config/commands";
 import { remedyLines } from "../../config/remedy";
 import type { Advice } from "./advice";

@@ -1,7 +1,7 @@
 // Finds what an interrupted command, or a change of the Helm values, has left unfinished on servers that work.
 import { isForward } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { SELF_HEAL_ANNOTATION } from "../../release/external/selfHeal";
 import { isDone, phaseOf } from "../../run/phase";

@@ -2,7 +2,7 @@
 import type { CoreV1Event, V1Pod } from "@kubernetes/client-node";
 import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { containsCredential } from "../../openbao/config/targetValues";
 
 const SHOWN_WARNINGS = 3;

@@ -1,5 +1,5 @@
 // The ways in which a mount behaves differently on Raft than on file storage. docs/raft-differences.md explains them.
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
 import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting";
 

@@ -2,8 +2,8 @@
 // `bao operator init`, or only the key shares. No error from this file quotes the file's content.
 import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { clean } from "../../cluster/text";
-import { decodeText } from "../../cluster/textFile";
+import { clean } from "../../text/text";
+import { decodeText } from "../../local/textFile";
 import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret";
 import { keyBytes } from "./shamir";
 import { storedKeys } from "./storedKeys";

@@ -1,7 +1,7 @@
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { at } from "../../cluster/fields";
-import { decodeText } from "../../cluster/textFile";
+import { decodeText } from "../../local/textFile";
 import { combineShares, keyBytes } from "./shamir";
 import { bareValue, initJson, storedKeys } from "./storedKeys";
 import { secretsPath } from "../../cluster/paths";

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { pgpFile } from "./pgpPackets";
 
 /** The PGP public key of a key holder, which is used to encrypt that holder's key share. */

@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { readTextFile } from "../../cluster/textFile";
+import { readTextFile } from "../../local/textFile";
 import { NoKey, tokenInText } from "./keySecret";
 import { conceal, type Concealed } from "./concealed";
 

@@ -1,6 +1,6 @@
 // Tells the user how long a rate limit quota makes the reading of OpenBao's content take, and ends a reading
 // that would exceed its time limit.
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import { bao, docsPath } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
 import type { Backlog } from "./quotaPacer";

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { pipeline, Readable } from "node:stream";
 import { createGzip } from "node:zlib";
 import { pack } from "tar-stream";
-import { tarEntries } from "../../cluster/tarFile";
+import { tarEntries } from "../../local/tarFile";
 import { StateReader } from "./snapshotEntries";
 
 /** Matches the entries for the audit devices and for the real cluster's leader. */

@@ -2,7 +2,7 @@
 import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { ARGO } from "./argoApplications";
 import { sourcesOf, type ServerApplication } from "./serverApplication";

@@ -4,7 +4,7 @@ import { kubectl } from "../../config/commands";
 import { at, listAt, nameOf, textAt } from "../../cluster/fields";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { Refused, type StepContext } from "../../run/step";
 import { adviseOnTimeout, until } from "../../run/until";
 import { applicationPath, describeApplication } from "./argoApplications";

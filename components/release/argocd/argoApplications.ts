@@ -1,7 +1,7 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
 import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { ReleaseName } from "../release";
 import { snippetOf, type Remedy } from "../../config/remedy";
 import { stringify } from "yaml";

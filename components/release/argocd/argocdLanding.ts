@@ -10,7 +10,7 @@ import { overrideValues, readApplication } from "./pinnedRelease";
 import { serverApplication } from "./serverApplication";
 import { unsyncedObjects } from "./serverObjects";
 import { valuesSource } from "./valuesSource";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { liveRelease, noServer } from "../liveRelease";
 import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
 import { whyPauseIsBroken } from "./brokenPause";

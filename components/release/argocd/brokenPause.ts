@@ -4,7 +4,7 @@ import type { RemedyPart } from "../../config/remedy";
 import { at, booleanAt, listAt, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { Obstacle } from "../../run/step";
 import type { ReleaseName } from "../release";
 import { describeApplication, hasAutoSync } from "./argoApplications";

@@ -1,6 +1,6 @@
 // Words an edit for a message. A text is shown only if its field is known to hold no secret.
 import { nameOf } from "../../cluster/fields";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { CONFIG_FIELD, UNKNOWN_VALUE, type Edit } from "./edit";
 
 const FREE_TEXT = /^(?:data|binaryData)\b|\.(?:annotations|args|command|httpHeaders|filters)\b/;

@@ -6,7 +6,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath, statefulSetsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { kubectl, setConfig } from "../../config/commands";
 import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { tagOf, versionIn } from "../../openbao/imageTag";

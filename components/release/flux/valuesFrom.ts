@@ -2,7 +2,7 @@ import { parse } from "yaml";
 import { at, booleanAt, listAt, textAt, isMap } from "../../cluster/fields";
 import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { GO_YAML } from "../values/goYaml";
 import type { HelmRelease } from "./helmRelease";
 

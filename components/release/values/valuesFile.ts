@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
-import { replacePrivateFile } from "../../cluster/privateFile";
+import { replacePrivateFile } from "../../local/privateFile";
 import { Refused } from "../../run/step";
-import { ignoreOutput } from "../../cluster/gitIgnore";
+import { ignoreOutput } from "../../local/gitIgnore";
 import { fileHasCredential } from "../../openbao/config/literalCredentials";
 
 /**

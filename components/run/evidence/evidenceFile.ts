@@ -3,7 +3,7 @@
 // Pulumi backend.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { readTextFile } from "../../cluster/textFile";
+import { readTextFile } from "../../local/textFile";
 import { parseEvidence } from "./evidence";
 
 /** Returns the name of the file that tells a stack that its rehearsal has passed. */

@@ -5,7 +5,7 @@ import { at } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { CORDONED, isSelected, whyUnfit } from "../../cluster/nodeFit";
 import { nodeTermsOf, nodeView, statefulSetView, type NodeView } from "../../cluster/readWorkload";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { kubectl } from "../../config/commands";
 import { ifForbidden } from "../../release/ifForbidden";
 import { problem, PROVEN, unproven, type Findings } from "./findings";

@@ -5,7 +5,7 @@ import { at, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import { ifForbidden } from "../../release/ifForbidden";
 import { combine, problem, PROVEN, unproven, type Findings } from "./findings";
 

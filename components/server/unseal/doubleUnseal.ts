@@ -7,7 +7,7 @@ import { KubeError } from "../../cluster/kubeClient";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { readServerLog } from "../serverPods";
 
 /**

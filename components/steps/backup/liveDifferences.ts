@@ -1,5 +1,5 @@
 // Compares a copy of the trial migration with the live server, whose clients keep writing meanwhile.
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { setConfig } from "../../config/commands";
 import { describeDifferences, differences } from "../../openbao/inventory/compareCopies";
 import {

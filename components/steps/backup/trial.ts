@@ -35,7 +35,7 @@ import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { isSmall, reusableTrial, setupDigest } from "./reusableTrial";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { pulumi as pulumiCommand, rollback } from "../../config/commands";
 import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
 import { windowFor } from "../../openbao/inventory/readWindow";

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { labelsAt, listAt, nameOf } from "../../cluster/fields";
-import { replacePrivateFile } from "../../cluster/privateFile";
+import { replacePrivateFile } from "../../local/privateFile";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { asHex, isKeyOrShare, secretText, shareNames, type UnsealKey } from "../../openbao/keys/keySecret";
 import { bareValue, storedKeys, withoutKeys } from "../../openbao/keys/storedKeys";

@@ -1,5 +1,5 @@
 import { readFileSync, renameSync } from "node:fs";
-import { replacePrivateFile } from "../../cluster/privateFile";
+import { replacePrivateFile } from "../../local/privateFile";
 import type { PgpKey } from "../../openbao/keys/pgpKeys";
 import type { EncryptedShares } from "../../openbao/keys/rotation";
 import { conceal, reveal, type Concealed, type Credential } from "../../openbao/keys/concealed";

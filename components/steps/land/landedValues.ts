@@ -5,7 +5,7 @@ import { valueDifferences, type ValueDifference } from "../../release/values/val
 import { ownedValues } from "../../release/values/serviceValues";
 import { Refused, type StepContext } from "../../run/step";
 import { wantedReplicas, wantsRaft, type Release } from "../../release/release";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import type { Drift } from "../../release/landing";
 import { gitValuesOf } from "../../checkout/gitValues";
 import { STANDALONE_CONFIG } from "../../openbao/config/targetValues";

@@ -25,7 +25,7 @@ import {
   type Observation,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { labelAheadOfValues } from "../../server/activeLabel";
 import { phaseOf } from "../../run/phase";
 import { NOTE } from "../../run/stepEvents";

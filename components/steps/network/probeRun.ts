@@ -2,7 +2,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { removeIfExists } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { PROBE_LABEL } from "../../cluster/networkPolicies";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import {
   CANARY_PORTS,
   probeClient,

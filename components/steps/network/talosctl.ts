@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { mutating } from "../../cluster/failpoint";
 import { listAt, numberAt, textAt, textsAt } from "../../cluster/fields";
 import { RAFT_PORTS } from "../../cluster/raftPolicyObjects";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 
 const TIMEOUT_MS = 60_000;
 const MAX_BYTES = 8 << 20;

@@ -18,7 +18,7 @@ import { hasRun } from "../../run/setAside";
 import { readMembership, clearNonVoterMarks } from "./votes";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { docsPath } from "../../config/commands";
 import { NOTE } from "../../run/stepEvents";
 import { refuseLosingEdits } from "../editGuard";

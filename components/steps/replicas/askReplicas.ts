@@ -11,7 +11,7 @@ import { until, keepWaiting } from "../../run/until";
 import { readServerState } from "../../server/serverState";
 import { refuseLeftovers } from "./follower";
 import { withholdVote } from "./votes";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
 import { rememberObjects } from "../../release/edits/objectsBefore";

@@ -25,7 +25,7 @@ import { writeNames } from "../namesFile";
 import { concludeComparison } from "../../run/comparisonLine";
 import { rollbackState } from "../../run/rollbackState";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { orWaitForToken } from "../waitForToken";
 
 declare module "../../cluster/stepFacts" {

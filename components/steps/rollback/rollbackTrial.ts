@@ -25,7 +25,7 @@ import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnstorableNames } from "./unstorableNames";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
-import { amount } from "../../cluster/text";
+import { amount } from "../../text/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
 
 declare module "../../cluster/stepFacts" {

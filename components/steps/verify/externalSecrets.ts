@@ -2,7 +2,7 @@
 // After: each ExternalSecret that the config lists has synced from OpenBao again, according to its status.
 // This shows that clients reach the migrated store with their existing address and credentials.
 import type { KubeObject } from "../../cluster/kubeObject";
-import { clean } from "../../cluster/text";
+import { clean } from "../../text/text";
 import type { Step, StepContext, Facts, Observation } from "../../run/step";
 import { until } from "../../run/until";
 

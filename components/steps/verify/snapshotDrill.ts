@@ -29,7 +29,7 @@ import { HOW_TO_ACCEPT, toleratesClients } from "../comparisonVerdict";
 import { takeInventoryFromLeader } from "../inventorySteps";
 import { writeBackupFile, observeBackupFile } from "../localBackupFile";
 import { writeNames } from "../namesFile";
-import { amount, clean } from "../../cluster/text";
+import { amount, clean } from "../../text/text";
 import { docsPath, setConfig } from "../../config/commands";
 import type { Credential } from "../../openbao/keys/concealed";
 import { windowFor } from "../../openbao/inventory/readWindow";

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
-import { GitFolder } from "../cluster/gitFolder";
+import { GitFolder } from "../local/gitFolder";
 
 const CONFIG = {
   stage: "network",

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
 import { ignoreRecordedBackups } from "../../../components/run/sensitiveFiles";
-import { GitFolder } from "../cluster/gitFolder";
+import { GitFolder } from "../local/gitFolder";
 
 describe("a backup that only the journal names", () => {
   it("is ignored by Git if it is on this machine", () => {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { reportLine } from "../../../components/cluster/text";
+import { reportLine } from "../../../components/text/text";
 import { own } from "../../../components/config/commands";
 import { findingLines } from "../../../components/gate/findingLines";
 import { failureCauses } from "../../../rehearsal/pulumi/failureCause";

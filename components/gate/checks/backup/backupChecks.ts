@@ -13,7 +13,7 @@ import {
 } from "../check";
 import { timeOf } from "../../../cluster/fields";
 import { valueOr } from "../../read/observed";
-import { amount, clean } from "../../../cluster/text";
+import { amount, clean } from "../../../text/text";
 import { FINAL_SNAPSHOT } from "../../../jobs/stepJobs";
 import type { ClosedNamespace } from "../../../openbao/namespaces";
 import { server0, hasLeftOldStore } from "../../derived/progress";

@@ -5,7 +5,7 @@ import { isHeld } from "../../read/cluster/readLease";
 import { valueOr } from "../../read/observed";
 import { ROLLBACK_PERMISSIONS_STAGE } from "../../permissions/permissions";
 import type { ClusterState } from "../../read/clusterState";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { docsPath, git, kubectl } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 

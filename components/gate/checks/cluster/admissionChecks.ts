@@ -16,7 +16,7 @@ import { isDataMigrated } from "../../derived/progress";
 import { claimNeeds, podNeeds, shortages, type Needs } from "../../../cluster/quota";
 import type { AdmissionView } from "../../read/cluster/readAdmission";
 import type { ClusterState } from "../../read/clusterState";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { kubectl, setConfig } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
 import { stayWithOneNode, showQuotas } from "../shared/remedyParts";

@@ -13,7 +13,7 @@ import {
   type Check,
   type Judgement,
 } from "../check";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { docsPath, helm, kubectl, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";

@@ -9,7 +9,7 @@ import { valueOr } from "../../read/observed";
 import { fail, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { describeOtherNamespace, otherNamespaceRemedy } from "../../../access/provenTarget";
 import { migratedRelease } from "../../../run/releaseJournal";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 
 const CHOOSE_CONTEXT: readonly RemedyPart[] = [
   "If this is the wrong cluster, list your contexts, and put the right one into the config key context:",

@@ -1,5 +1,5 @@
 import { fail, notApplicable, pass, judgeObserved, unclear, type Check } from "../check";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { hasNewKeys, hasLeftOldStore } from "../../derived/progress";
 import { git, removeConfig } from "../../../config/commands";
 

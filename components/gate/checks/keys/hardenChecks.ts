@@ -1,4 +1,4 @@
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import {
   GENERATE_ROOT,
   generateRootNeedsToken,

@@ -1,5 +1,5 @@
 import { isEntryOf, lastDone } from "../../../cluster/journal";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import type { MigrationConfig } from "../../../config/configSchema";
 import {
   fail,

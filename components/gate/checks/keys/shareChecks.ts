@@ -2,7 +2,7 @@ import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../derived/sea
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { docsPath, removeConfig } from "../../../config/commands";
 import { hasKeyFileFault, NO_KEY_FILE } from "./keyChecks";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { askToSet } from "../../../config/remedy";
 import { describeKeyFile } from "../../../openbao/keys/keyFile";
 import type { SealStatus } from "../../../openbao/openBaoStatus";

@@ -3,7 +3,7 @@
 // client takes that second redirect for an empty, successful response.
 import type { PeerCertificate } from "node:tls";
 import { identityError } from "../../../cluster/certificateNames";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";

@@ -16,7 +16,7 @@ import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../shared/withFollowersDue";
 import { openRaftPorts, policiesOf } from "../../derived/raftPorts";
 import type { PolicyView } from "../../read/raft/readPolicies";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../shared/remedyParts";

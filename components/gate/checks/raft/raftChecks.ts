@@ -19,7 +19,7 @@ import {
   replicasWereAdded,
   hasLanded,
 } from "../../derived/progress";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { bao, docsPath, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { Remedy } from "../../../config/remedy";

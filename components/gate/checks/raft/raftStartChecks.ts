@@ -17,7 +17,7 @@ import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../derived/progress";
 import { shortages } from "../../../cluster/quota";
 import type { ClusterState } from "../../read/clusterState";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";

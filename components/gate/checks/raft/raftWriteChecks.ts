@@ -16,7 +16,7 @@ import {
   type Check,
   type Judgement,
 } from "../check";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { docsPath, pulumi } from "../../../config/commands";
 import { applyValues, stayWithOneNode } from "../shared/remedyParts";
 

@@ -17,7 +17,7 @@ import {
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
 import { withServer } from "../shared/withServer";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { applyValues, runStage } from "../shared/remedyParts";

@@ -29,7 +29,7 @@ import {
   server0,
 } from "../../derived/progress";
 import { withServer } from "../shared/withServer";
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 
 const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals the servers itself";
 

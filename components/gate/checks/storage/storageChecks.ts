@@ -1,4 +1,4 @@
-import { amount } from "../../../cluster/text";
+import { amount } from "../../../text/text";
 import {
   fail,
   failIfAny,

@@ -1,7 +1,7 @@
 import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { listAt, nameOf, textAt } from "../../../cluster/fields";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { deliveryOf } from "../../../release/deliveryOf";
 import type { MigrationConfig } from "../../../config/configSchema";
 import {

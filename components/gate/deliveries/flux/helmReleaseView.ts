@@ -5,7 +5,7 @@ import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../..
 import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
 import { referenceName } from "../../../release/flux/valuesFrom";
 import { OWNED_VALUES } from "../../../openbao/config/targetValues";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 
 /** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
 export interface HelmReleaseView {

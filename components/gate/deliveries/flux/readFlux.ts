@@ -11,7 +11,7 @@ import type { KubeObject } from "../../../cluster/kubeObject";
 import { isMarked, pauseStateOf } from "../../../release/pause/pauseRecord";
 import { isDisabled } from "../../../release/flux/resourceSet";
 import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluster/fields";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { appliedByHelm } from "../../../release/record/appliedByHelm";
 import { manifestParts } from "../../../release/record/manifestParts";
 import { objectsOf } from "../../../release/record/manifestDrift";

@@ -1,7 +1,7 @@
 import { booleanAt, listAt, textAt } from "../../../cluster/fields";
 import { KubeError, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { permissionName, type KubePermission, kubePermissions } from "../../../cluster/permission";
 import { helmReleaseOf, type ReleaseName } from "../../../release/release";
 import { HELM_PERMISSIONS } from "../../../release/helm/helmPermissions";

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { type MigrationConfig, REHEARSAL_STACK } from "../../../config/configSchema";
 import { parseEvidence, type Evidence } from "../../../run/evidence/evidence";
 import { evidenceFile, readEvidenceFile } from "../../../run/evidence/evidenceFile";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 
 /**
  * The record of the stages that a rehearsal (a test migration) has passed, from another Pulumi stack or from

@@ -4,7 +4,7 @@ import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { readPodProxy, type ProxyVariables } from "../../../cluster/podProxy";
 import { statefulSetView } from "../../../cluster/readWorkload";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import type { Reader } from "../reader";
 import { known, valueOr, type Observed } from "../observed";
 import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage";

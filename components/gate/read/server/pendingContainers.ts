@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { at, listAt, textAt } from "../../../cluster/fields";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { NODE_ID } from "../../../release/values/raftObjects";
 import { withoutCopyContainer } from "../../../cluster/copyContainer";
 import { fieldDrift } from "../../../release/record/fieldDrift";

@@ -23,7 +23,7 @@ import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/
 import { missingPaths, type VolumePath } from "../../../openbao/config/volumePaths";
 import { effectiveValues, type DesiredValues } from "../../../release/release";
 import { at, textAt } from "../../../cluster/fields";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */

@@ -3,7 +3,7 @@
 import { isEntryOf, type JournalEntry } from "../../../cluster/journal";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { statefulSetView, type PodView } from "../../../cluster/readWorkload";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { configBlocks, field } from "../../../openbao/config/configBlocks";
 import { hasFurtherConfig } from "../../../openbao/config/configFiles";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { claimUse, podUse, runningContainers } from "../../../cluster/claimUse";
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
 import { serverContainer } from "../../../cluster/serverContainer";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { ownVolumes } from "../../../openbao/config/volumePaths";
 import { PAUSED_ANNOTATION } from "../../../release/release";
 import { commandLine, takesSnapshot } from "../workloads/readJobs";

@@ -2,7 +2,7 @@
 // They have no pod between two backups, so only their annotations and custom resources reveal them.
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { known, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
 import { takesSnapshot } from "./readJobs";

@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { at, listAt, textAt, textsAt } from "../../../cluster/fields";
 import { serverContainer } from "../../../cluster/serverContainer";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { isUnsealTool, type Script } from "./scriptActions";
 import { ANY, CLI_ADDRESSES } from "./scriptTargets";
 

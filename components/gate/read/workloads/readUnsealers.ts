@@ -2,7 +2,7 @@
 import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields";
 import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import { clean } from "../../../cluster/text";
+import { clean } from "../../../text/text";
 import { appliedByHelm } from "../../../release/record/appliedByHelm";
 import { objectsOf } from "../../../release/record/manifestDrift";
 import { findRelease } from "../../../release/releaseReader";

@@ -4,7 +4,7 @@ import { createWriteStream, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
-import { tarEntries } from "../../../../components/cluster/tarFile";
+import { tarEntries } from "../../../../components/local/tarFile";
 import { isolatedSnapshot } from "../../../../components/openbao/snapshot/isolatedSnapshot";
 import { packed, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";

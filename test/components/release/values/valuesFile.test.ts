@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
 import { writeValuesFile } from "../../../../components/release/values/valuesFile";
-import { GitFolder } from "../../cluster/gitFolder";
+import { GitFolder } from "../../local/gitFolder";
 
 describe("the values file", () => {
   it("is ignored by Git only if it contains a credential", () => {

@@ -17,7 +17,7 @@ describe("what a runner's environment says to Node", () => {
       process.execPath,
       [
         ...["--require", "./test/support/loadTypeScript.cjs"],
-        ...["-e", 'require("./components/cluster/nodeEnvironment").guardEnvironment();' + then],
+        ...["-e", 'require("./components/local/nodeEnvironment").guardEnvironment();' + then],
       ],
       { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
     );

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { gitEnvironment } from "../../../components/cluster/gitIgnore";
+import { gitEnvironment } from "../../../components/local/gitIgnore";
 import { tempFolder } from "../../support/tempFolder";
 
 /** A temporary folder, in which the real git shows what it would pick up. */

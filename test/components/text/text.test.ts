@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { amount, cutLines, reportLine } from "../../../components/cluster/text";
+import { amount, cutLines, reportLine } from "../../../components/text/text";
 
 /** Bytes: Go's bufio.Scanner, by which Pulumi's command plugin reads a step, takes no longer line and then reads no more. */
 const SCANNER = 64 * 1024;

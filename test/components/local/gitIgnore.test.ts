@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
 import { chmodSync, existsSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
-import { ignoreFolder, ignoreInput, ignoreOutput } from "../../../components/cluster/gitIgnore";
+import { ignoreFolder, ignoreInput, ignoreOutput } from "../../../components/local/gitIgnore";
 import { GitFolder } from "./gitFolder";
 import { keepEnvironment } from "../../support/keptEnvironment";
 

@@ -5,7 +5,7 @@ import { homedir, tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { docsPath, quoteForShell } from "../config/commands";
 import { temporaryPathFor } from "./privateFile";
-import { clean } from "./text";
+import { clean } from "../text/text";
 
 /** Stands for any text in a file name. No real name contains this character, whereas one may contain "*". */
 const ANY = "\0";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { lstatSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { temporaryPathFor, replacePrivateFile } from "../../../components/cluster/privateFile";
+import { temporaryPathFor, replacePrivateFile } from "../../../components/local/privateFile";
 import { tempFolder } from "../../support/tempFolder";
 
 describe("a private file, where somebody has planted a symlink (F65)", () => {
