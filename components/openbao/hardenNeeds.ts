@@ -8,6 +8,7 @@ import { record, unexpected } from "./openBaoStatus";
 import { setConfig, docsPath, bao as baoCommand } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
 import type { Credential } from "./keys/concealed";
+import { isAtLeast } from "../text/version";
 
 /**
  * A permission that a token needs: `capabilities` are tested on the API path `path`, and `rule` is the policy
@@ -42,8 +43,7 @@ export const GENERATE_ROOT: Permission = {
  * the key shares.
  */
 export function generateRootNeedsToken(version: string): boolean {
-  const [major = 0, minor = 0] = version.replace(/^v/, "").split(".").map(Number);
-  return major > 2 || (major === 2 && minor >= 6);
+  return isAtLeast(version, "2.6");
 }
 
 /**

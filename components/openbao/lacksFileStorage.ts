@@ -1,7 +1,8 @@
+import { isAtLeast, versionNumbers } from "../text/version";
+
 /** True for OpenBao 2.7 and later, which have removed file storage. False if the text names no version. */
 export function lacksFileStorage(version = ""): boolean {
-  const [major = 0, minor = 0] = (/^v?(\d+)(?:\.(\d+))?/.exec(version) ?? []).slice(1).map(Number);
-  return major > 2 || (major === 2 && minor >= 7);
+  return isAtLeast(version, "2.7");
 }
 
 /**
@@ -9,5 +10,5 @@ export function lacksFileStorage(version = ""): boolean {
  * could be older or newer, so it returns false.
  */
 export function hasFileStorage(version = ""): boolean {
-  return /^v?\d+\.\d+/.test(version) && !lacksFileStorage(version);
+  return versionNumbers(version).length >= 2 && !lacksFileStorage(version);
 }

@@ -7,7 +7,7 @@ import { OPENBAO_VERSION } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { findOpenBao, type OpenBaoBuild } from "../cluster/openBaoBuild";
 import { chartAround, chartFor, type SourceChart } from "./sourceChart";
-import { compareVersions } from "../tools/versionFit";
+import { compareVersions } from "../../components/text/version";
 
 /**
  * The components from which the source server is installed. Each is supplied by the user or by this project.

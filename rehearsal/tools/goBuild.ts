@@ -14,6 +14,7 @@ import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { partDir } from "./locate";
 import type { GoSource, ToolPart } from "./toolList";
+import { isAtLeast } from "../../components/text/version";
 
 const PARTIAL = ".partial-";
 
@@ -27,23 +28,21 @@ export const COMPILER_FLAGS: readonly string[] = ["-trimpath", "-gcflags=all=-dw
 export const buildNote = (): string => cacheDir("tools.build");
 
 /** The oldest Go that the pinned modules are built with. */
-const OLDEST_GO = [1, 24] as const;
+const OLDEST_GO = "1.24";
 
 /** Returns the reason why Go cannot be used on this machine, or undefined if it can. */
 export function goProblem(): string | undefined {
-  const wanted = `${OLDEST_GO.join(".")} or newer is needed to build`;
+  const wanted = `${OLDEST_GO} or newer is needed to build`;
   const answer = spawnSync("go", ["version"], { encoding: "utf8" });
   if (answer.error) return `Go was not found on PATH; ${wanted}`;
   if (answer.status !== 0) return `"go version" failed: ${answer.stderr.trim()}`;
   // A development build of Go reports a version such as "devel go1.25-abc", which this pattern also matches.
-  const [, major, minor] = /\bgo(\d+)\.(\d+)/.exec(answer.stdout) ?? [];
-  if (major === undefined || minor === undefined)
+  const found = /\bgo(\d+\.\d+)/.exec(answer.stdout)?.[1];
+  if (found === undefined)
     return `the version of Go is unknown, because "go version" prints ${JSON.stringify(answer.stdout.trim())}; ${wanted}`;
-  const [oldMajor, oldMinor] = OLDEST_GO;
-  const fits = Number(major) > oldMajor || (Number(major) === oldMajor && Number(minor) >= oldMinor);
   // An older Go cannot be relied on to download a newer toolchain, because versions before 1.21 do not
   // support the toolchain directive.
-  return fits ? undefined : `the Go on PATH is ${major}.${minor}; ${wanted}`;
+  return isAtLeast(found, OLDEST_GO) ? undefined : `the Go on PATH is ${found}; ${wanted}`;
 }
 
 /**

@@ -1,3 +1,5 @@
+import { compareVersions, versionNumbers } from "../../components/text/version";
+
 /** Which versions of a tool the rehearsal accepts. */
 export interface VersionFit {
   /** The accepted versions as text, as the tools table prints them. */
@@ -11,12 +13,12 @@ export interface VersionFit {
 
 /** Accepts every patch release of the given version's minor. */
 export function sameMinor(version: string): VersionFit {
-  const [major, minor] = numbers(version);
+  const [major, minor] = versionNumbers(version);
   return {
     text: `${major}.${minor}.x`,
     accepts(found) {
       if (found === undefined) return false;
-      const [foundMajor, foundMinor] = numbers(found);
+      const [foundMajor, foundMinor] = versionNumbers(found);
       return foundMajor === major && foundMinor === minor;
     },
   };
@@ -42,19 +44,4 @@ export const anyVersion: VersionFit = { text: "any", accepts: () => true };
 /** Returns the first version number in a tool's output, such as "1.34.4" in "Kubernetes v1.34.4". */
 export function versionIn(text: string): string | undefined {
   return /\d+\.\d+(?:\.\d+)*/.exec(text)?.[0];
-}
-
-/** Orders two versions by their numbers: negative, zero or positive. */
-export function compareVersions(left: string, right: string): number {
-  const a = numbers(left);
-  const b = numbers(right);
-  for (let i = 0; i < Math.max(a.length, b.length); i++) {
-    const difference = (a[i] ?? 0) - (b[i] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return 0;
-}
-
-function numbers(version: string): number[] {
-  return version.split(".").map((part) => Number.parseInt(part, 10) || 0);
 }

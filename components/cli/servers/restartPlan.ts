@@ -16,6 +16,7 @@ import { SNAPSHOT_STEP } from "../commandContext";
 import type { SnapshotRequest } from "../snapshotCommand";
 import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan";
 import { allowsRestart } from "../../gate/status/unfinished";
+import { isKnownToBeOlder } from "../../text/version";
 
 const UNSAFE_CHANGE = "F111";
 
@@ -148,7 +149,7 @@ function refuseOtherSealOrDowngrade(facts: StatusFacts, pod: PodView, image: str
     );
   // Tags are compared where both have one, because a company may give its own builds other version numbers.
   const running = tagOf(pod.image) ?? versionIn(seal.version);
-  if (isOlder(tagOf(image), running))
+  if (isKnownToBeOlder(tagOf(image), running))
     throw new Refused(
       `${pod.name} runs version ${running}, and ${clean(image)} is older. OpenBao does not support downgrades`,
       UNSAFE_CHANGE,
@@ -156,12 +157,4 @@ function refuseOtherSealOrDowngrade(facts: StatusFacts, pod: PodView, image: str
         `Set the newer image again, because any pod that restarts gets the older one. To undo an upgrade, see ${docsPath("day-after.md#undo-an-upgrade")}.`,
       ],
     );
-}
-
-/** Compares the numbers that both versions have, so the tag "2" is not older than "2.6.2". */
-function isOlder(version: string = "", other: string = ""): boolean {
-  const [left = [], right = []] = [version, other].map((one) =>
-    one.split(".", 3).map((part) => parseInt(part, 10)),
-  );
-  return (left.map((part, at) => part - (right[at] ?? NaN)).find((difference) => difference !== 0) ?? 0) < 0;
 }

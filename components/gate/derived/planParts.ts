@@ -12,8 +12,8 @@ import { helmReleaseOf } from "../../release/release";
 import type { StatefulSetView } from "../../cluster/readWorkload";
 import type { ReleaseView } from "../read/readRelease";
 import type { ClusterState } from "../read/clusterState";
-import { isExact, plainVersion } from "../checks/server/versionChecks";
 import { tagOf } from "../../openbao/imageTag";
+import { isExact, plainVersion } from "../../text/version";
 
 /**
  * Returns the properties that a rehearsal must share with this stack in order to count. Names, sizes and

@@ -1,12 +1,5 @@
 import assert from "node:assert/strict";
-import {
-  anyVersion,
-  between,
-  compareVersions,
-  exactly,
-  sameMinor,
-  versionIn,
-} from "../../../rehearsal/tools/versionFit";
+import { anyVersion, between, exactly, sameMinor, versionIn } from "../../../rehearsal/tools/versionFit";
 
 describe("version fitting", () => {
   const answers: readonly [answer: string, version: string][] = [
@@ -43,10 +36,5 @@ describe("version fitting", () => {
     assert.equal(anyVersion.accepts(undefined), true);
     for (const fit of [sameMinor("1.0"), between("1", "2"), exactly("1.2.1")])
       assert.equal(fit.accepts(undefined), false);
-  });
-
-  it("orders versions by number, not by text", () => {
-    assert.ok(compareVersions("1.10.0", "1.9.0") > 0);
-    assert.equal(compareVersions("1.2", "1.2.0"), 0);
   });
 });

@@ -1,6 +1,5 @@
 import { deliveryOf } from "../../../release/deliveryOf";
 import { helmReleaseOf } from "../../../release/release";
-import { isExact, plainVersion } from "../server/versionChecks";
 import {
   fail,
   notApplicable,
@@ -21,6 +20,7 @@ import { hasLeftOldStore, isPausedBeforeStop } from "../../derived/progress";
 import { valueOr, type Observed } from "../../read/observed";
 import type { ClusterState } from "../../read/clusterState";
 import { SWITCH_CHART, VAULT_CHART } from "./vaultChart";
+import { isExact, plainVersion } from "../../../text/version";
 
 const FIND_SERVER: readonly RemedyPart[] = [
   "Find OpenBao's StatefulSet, and put its namespace and name into the config keys namespace and release. If it is not listed, check the config key context.",

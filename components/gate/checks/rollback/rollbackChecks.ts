@@ -24,7 +24,7 @@ import { valueOr } from "../../read/observed";
 import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress";
 import type { ReleaseView } from "../../read/readRelease";
 import type { ClusterState } from "../../read/clusterState";
-import { isExact, plainVersion, valuesTag } from "../server/versionChecks";
+import { valuesTag } from "../server/versionChecks";
 import { tagOf } from "../../../openbao/imageTag";
 import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
@@ -37,6 +37,7 @@ import { newestProof } from "../../../openbao/keys/unsealMethod";
 import { isFirstClaimReplaced } from "../../derived/replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
+import { isExact, plainVersion } from "../../../text/version";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",

@@ -8,6 +8,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { removeConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { applyValues, restartServer } from "../shared/remedyParts";
+import { isExact, plainVersion, versionNumbers } from "../../../text/version";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 
@@ -198,7 +199,7 @@ export const versionChecks: readonly Check[] = [
       return judgeExisting(state.release, "the release", expected, ({ chart, chartVersion }) => {
         const tag = valuesTag(state);
         if (tag !== undefined) {
-          const one = /^v?\d+\.\d+\.\d|@sha256:/.test(tag);
+          const one = versionNumbers(tag).length >= 3 || tag.includes("@sha256:");
           return (one ? pass : fail)(`server.image.tag ${tag}`, expected);
         }
         const found = `chart ${chart} ${chartVersion}`.trim();
@@ -218,14 +219,6 @@ function pinVersion(config: MigrationConfig, state: ClusterState | undefined): s
   ];
 }
 
-/**
- * Returns true if the text is one exact chart version. A range is not, and neither is a `chartRef`, whose
- * version is set in another object.
- */
-export function isExact(chartVersion: string): boolean {
-  return /^v?\d+\.\d+\.\d+(?:[-+]\S*)?$/.test(chartVersion);
-}
-
 /** Returns server.image.tag from the release's Helm values, or undefined if the chart's default applies. */
 export function valuesTag(state: ClusterState): string | undefined {
   const tag = valueOr(state.release, undefined)?.imageTag;
@@ -234,16 +227,10 @@ export function valuesTag(state: ClusterState): string | undefined {
 }
 
 function judgeVersion(version: string, expected: string) {
-  const parts = /^v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})/.exec(version);
-  if (parts === null) return unclear(`version "${version}"`, expected);
-  const [major, minor, patch] = parts.slice(1).map(Number) as [number, number, number];
+  const [major, minor, patch] = versionNumbers(version);
+  if (patch === undefined) return unclear(`version "${version}"`, expected);
   const fits = major === 2 && (minor === 4 || (minor === 5 && patch >= 1) || minor === 6);
   return fits ? pass(version, expected) : fail(version, expected);
-}
-
-/** Returns the version without a leading "v" and without build metadata. */
-export function plainVersion(version: string): string {
-  return version.replace(/^v/, "").replace(/\+.*$/, "");
 }
 
 /**

@@ -7,6 +7,7 @@ import { renderManifest } from "../../../release/helm/helmUpgrade";
 import { HelmError, helmVersion } from "../../../release/helm/runHelm";
 import { foreignRevisions } from "../../../release/helm/plainHelmRelease";
 import { readRelease } from "../../../release/releaseReader";
+import { isAtLeast } from "../../../text/version";
 
 /**
  * The result of a dry run of `helm upgrade` with the chart and values that Helm has recorded. Such an upgrade
@@ -67,8 +68,7 @@ export async function readHelm(
  * recognises its own revisions.
  */
 export function isRecent(version: string): boolean {
-  const [, major, minor] = /^v?(\d+)\.(\d+)\./.exec(version) ?? [];
-  return Number(major) > 3 || (Number(major) === 3 && Number(minor) >= 13);
+  return isAtLeast(version, "3.13");
 }
 
 /**
