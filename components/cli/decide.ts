@@ -2,7 +2,7 @@
 import { configSetArgv } from "../config/commands";
 import type { Decision } from "../gate/approval/decisions";
 import { withLiveAccess } from "../gate/read/liveAccess";
-import { prose } from "../gate/status/statusText";
+import { prose } from "../text/prose";
 import { stackConfig } from "./stackFile";
 import { runPulumi } from "./stage/loggedPulumi";
 import type { Dialogue } from "./terminal";

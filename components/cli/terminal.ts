@@ -2,7 +2,7 @@ import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { parseArgs, styleText, type ParseArgsConfig } from "node:util";
-import type { Paint } from "../gate/status/statusText";
+import type { Paint } from "../text/prose";
 
 export interface Command {
   readonly usage: string;

@@ -5,7 +5,7 @@ import { remedyLines, type Remedy } from "../config/remedy";
 import { type Outcome, type Row, shortList, type Waiver } from "./checks/check";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { SERVER_CHECKS } from "./diagnosis/stopsRun";
-import { prose } from "./status/statusText";
+import { prose } from "../text/prose";
 
 /** The results of the preflight gate's checks, as far as they are needed to print the findings. */
 export interface Findings {

@@ -10,15 +10,8 @@ import type { Difference } from "../openbao/differences/differences";
 import { differenceLines } from "./approval/raftDifferences";
 import { valueOr, type Observed } from "./read/observed";
 import { diagnosisJson, type Status } from "./status/status";
-import {
-  adviceLines,
-  clientsSentence,
-  COLUMNS,
-  diagnosisLines,
-  prose,
-  targetLine,
-  warningLines,
-} from "./status/statusText";
+import { adviceLines, clientsSentence, diagnosisLines, targetLine, warningLines } from "./status/statusText";
+import { COLUMNS, prose } from "../text/prose";
 
 /**
  * The complete report of the preflight gate: the findings, the diagnosis of the server and the status of the

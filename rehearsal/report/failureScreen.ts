@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { clean } from "../../components/text/text";
-import { prose } from "../../components/gate/status/statusText";
+import { prose } from "../../components/text/prose";
 import { decisiveClaims } from "../claims/claim";
 import type { ClusterLogs, RunReport } from "./runReport";
 

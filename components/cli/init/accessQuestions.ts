@@ -1,5 +1,5 @@
 // Asks at a terminal for the files that give the program access to OpenBao.
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { readTokenFile } from "../../openbao/keys/tokenFile";
 import { DIALOGUE, print, type Dialogue } from "../terminal";
 import type { Discovered } from "./discover";

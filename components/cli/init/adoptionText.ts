@@ -11,13 +11,8 @@ import { readStatusFacts } from "../../gate/read/readStatusFacts";
 import { phaseIn } from "../../gate/derived/progress";
 import { unsealMethodIn } from "../../gate/derived/seal";
 import { placeOf, statusOf, type Target } from "../../gate/status/status";
-import {
-  adviceLines,
-  clientsSentence,
-  diagnosisLines,
-  prose,
-  warningLines,
-} from "../../gate/status/statusText";
+import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { isDeadLocalProcess } from "../../cluster/lease";
 import { phaseOf, type PhaseName } from "../../run/phase";
 import { changedSettings, CONSEQUENCES, needsConsent } from "./adoptedStack";

@@ -1,6 +1,6 @@
 // Chooses a name for the new stack that neither Pulumi's backend nor the project's folder has given to another one.
 import { existsSync } from "node:fs";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import type { Dialogue } from "../terminal";
 import { stackFile, stackName } from "../stackFile";
 import { isUnused } from "./project";

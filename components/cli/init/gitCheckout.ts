@@ -8,7 +8,7 @@ import { plain, yamlFile } from "../../checkout/yamlFile";
 import { at, nameOf, textAt } from "../../cluster/fields";
 import { clean } from "../../text/text";
 import { configSchema } from "../../config/configSchema";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import type { ValuesSource } from "../../release/landing";
 import { raftLayer } from "../../release/values/raftLayer";
 import { LandRefusal } from "../../run/landRefusal";

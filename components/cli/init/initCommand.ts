@@ -17,13 +17,8 @@ import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";
 import { placeOf } from "../../gate/status/status";
-import {
-  adviceLines,
-  clientsSentence,
-  diagnosisLines,
-  prose,
-  warningLines,
-} from "../../gate/status/statusText";
+import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { stackConfig, stackFile, stackName, stackValues } from "../stackFile";
 import { askUser, DIALOGUE, Interrupted, parseArguments, print, type Command } from "../terminal";
 import { discover, type Discovered } from "./discover";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isPassphraseExported, PASSPHRASE_VARIABLE, passphrasePath } from "../../config/savedPassphrase";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { savedPassphraseEnv, type PassphraseEnv, type Terminal } from "../passphrase";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 

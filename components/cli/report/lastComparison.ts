@@ -1,6 +1,6 @@
 // Builds the last lines of a run and of a report from the journal. They contain no message of a step.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import {
   comparisonSentence,
   formatItems,

@@ -4,7 +4,8 @@ import { own } from "../../config/commands";
 import type { JournalEntry } from "../../cluster/journal";
 import { awaitedMerge } from "../../gate/status/advice";
 import { placeOf, type Status } from "../../gate/status/status";
-import { dutyLines, staleReadsLines, statusLines, type Paint } from "../../gate/status/statusText";
+import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText";
+import { type Paint } from "../../text/prose";
 import { runEnding } from "../report/lastComparison";
 
 interface EndedRun {

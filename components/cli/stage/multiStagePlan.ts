@@ -1,7 +1,7 @@
 // Decides which stages a `stage` command runs in a terminal, and refuses a stage that must wait for another command.
 import { own, stackCommandLine } from "../../config/commands";
 import { LAST_STAGE_IN_ONE_RUN, reaches, STAGES, type Stage } from "../../config/configSchema";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import type { StageArguments } from "./stageArguments";
 import { stageMismatchMessage, type Position } from "./stageRun";
 

@@ -3,7 +3,7 @@
 import { own, stackCommandLine } from "../../config/commands";
 import type { Stage } from "../../config/configSchema";
 import type { BoundPlan, Screen } from "../../gate/approval/boundPlan";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { passphraseFor } from "../passphrase";
 import { planMultiStage } from "./multiStagePlan";
 import type { StageArguments } from "./stageArguments";

@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 import { at } from "../../cluster/fields";
 import { clean } from "../../text/text";
 import { STOPPED } from "../../gate/report";
-import { prose, type Paint } from "../../gate/status/statusText";
+import { prose, type Paint } from "../../text/prose";
 import { STEP_INPUT } from "../../run/stepInput";
 import {
   formatShareCount,

@@ -1,5 +1,5 @@
 import { clean } from "../../text/text";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { askDecision } from "../decide";
 import type { RehearsalCluster } from "../localRehearsal";
 import type { StageIo } from "./stageRun";

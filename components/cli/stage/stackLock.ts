@@ -8,7 +8,7 @@ import type { JournalEntry } from "../../cluster/journal";
 import { isDeadLocalProcess, processExists, runIdentity } from "../../cluster/lease";
 import { clean } from "../../text/text";
 import { pulumi, stackCommandLine } from "../../config/commands";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 
 export interface StackLock {

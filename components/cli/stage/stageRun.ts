@@ -8,7 +8,7 @@ import { passphraseFor } from "../passphrase";
 import { stackFile } from "../stackFile";
 import type { Status } from "../../gate/status/status";
 import type { StageArguments } from "./stageArguments";
-import { prose } from "../../gate/status/statusText";
+import { prose } from "../../text/prose";
 import { own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 import type { Decision } from "../../gate/approval/decisions";

@@ -25,7 +25,7 @@ import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth";
 import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress";
 import { nodesToRestart, sealOf, unsealMethodIn, unsealRounds } from "../derived/seal";
 import { stagesOf } from "../status/status";
-import { prose } from "../status/statusText";
+import { prose } from "../../text/prose";
 import { addedServiceValues } from "../../release/values/serviceValues";
 import { plannedServiceValues } from "../derived/servicePlan";
 import { activePod } from "../read/server/readServers";

@@ -12,7 +12,7 @@ import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFact
 import { hasLeftOldStore } from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
 import { known, valueOr, type Observed } from "../read/observed";
-import { COLUMNS, prose } from "../status/statusText";
+import { COLUMNS, prose } from "../../text/prose";
 
 /** Returns the facts with which the preview builds the Raft config. */
 export function storeFactsIn({ journal, affectedMounts }: ClusterState): StoreFacts {

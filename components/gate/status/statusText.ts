@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util";
-import wrapAnsi from "wrap-ansi";
 import { clean } from "../../text/text";
 import { commandLine, type Place } from "../../config/commands";
 import { remedyLines } from "../../config/remedy";
@@ -10,29 +9,9 @@ import type { Diagnosis } from "../diagnosis/diagnosis";
 import { DUTIES_TITLE } from "./duties";
 import { placeOf, type ServerStatus, type Status } from "./status";
 import { stepTitle } from "../../run/stepTitles";
+import { COLUMNS, prose, type Paint } from "../../text/prose";
 
-export const COLUMNS = 80;
-
-/** A function that colours text as good or bad, for output to a terminal. */
-export type Paint = (tone: "good" | "bad", text: string) => string;
 const PLAIN: Paint = (_, text) => text;
-
-/**
- * Wraps sentences to `columns` characters. Do not use it for a command, because a line break would split the
- * command.
- */
-export function prose(text: string, indent = "", columns = COLUMNS): string[] {
-  return wrap(text, columns - indent.length).map((line) => indent + line);
-}
-
-/** Words of printable ASCII with single spaces between them. The width of such a text is its length. */
-const PLAIN_WORDS = /^[!-~]+(?: [!-~]+)*$/;
-
-/** wrap-ansi measures the whole line again for each word, so it only gets the texts that need measuring. */
-function wrap(text: string, width: number): string[] {
-  if (width < 1 || !PLAIN_WORDS.test(text)) return wrapAnsi(text, width).split("\n");
-  return text.length <= width ? [text] : text.match(new RegExp(`\\S.{0,${width - 1}}(?= |$)|\\S+`, "g"))!;
-}
 
 /** Returns the line that identifies the target: Kubernetes context, namespace and release. */
 export function targetLine({ context, namespace, release }: Status): string {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import fc from "fast-check";
 import wrapAnsi from "wrap-ansi";
-import { prose } from "../../../../components/gate/status/statusText";
-import { propertyRuns } from "../../../support/propertyRuns";
+import { prose } from "../../../components/text/prose";
+import { propertyRuns } from "../../support/propertyRuns";
 
 describe("prose", () => {
   it("breaks plain words into the same lines as wrap-ansi", () => {
