@@ -20,9 +20,8 @@ export interface StateResource {
   readonly outputs?: Record<string, unknown>;
 }
 
-/** The first lines of a test's Pulumi program. As in program.cjs, they spare the SDK work that no run needs. */
-export const QUICK_START = `Error.prepareStackTrace = undefined;
-require(${JSON.stringify(resolve(__dirname, "../../components/run/deferCompiler.cjs"))}).deferCompiler();`;
+/** The first line of a test's Pulumi program. As in program.cjs, it spares the SDK work that no run needs. */
+export const QUICK_START = "Error.prepareStackTrace = undefined;";
 
 // Reads its one resource from a file, so that a test changes the program by writing data.
 const PROGRAM = `${QUICK_START}
