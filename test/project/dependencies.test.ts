@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { preProcessFile } from "typescript";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { pinnedVersions, type LockedPackages } from "../../package/build/pins";
+import { PROGRAM_PACKAGES } from "../../components/run/evidence/programDigest";
 
 const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const { name, dependencies, devDependencies } = JSON.parse(read("package.json")) as {
@@ -38,6 +39,12 @@ describe("the dependencies in package.json", () => {
       imports.filter(({ imported }) => !declared.includes(imported)),
       [],
     );
+  });
+
+  it("count for the program's digest if, and only if, the program imports them", () => {
+    const files = ["program.cjs", "index.ts", "config.ts", ...sourcesIn("components", true)];
+    const imported = new Set(files.flatMap(packagesOf).filter((imported) => imported !== name));
+    assert.deepEqual(PROGRAM_PACKAGES, [...imported].sort());
   });
 
   it("each have an exact version", () => {

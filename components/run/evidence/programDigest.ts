@@ -3,12 +3,34 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../config/projectRoot";
 
+/** The packages that the program imports or is built with. The other packages in package.json are tools for its development. */
+export const PROGRAM_PACKAGES: readonly string[] = [
+  "@kubernetes/client-node",
+  "@pulumi/command",
+  "@pulumi/kubernetes",
+  "@pulumi/pulumi",
+  "diff",
+  "esbuild",
+  "log-update",
+  "tar-stream",
+  "tsx",
+  "wrap-ansi",
+  "yaml",
+  "zod",
+];
+
+interface Manifest {
+  readonly version?: string;
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly devDependencies?: Readonly<Record<string, string>>;
+}
+
 let cachedDigest: string | undefined;
 
 /**
  * Returns the SHA-256 of all code that can act on a cluster: program.cjs, index.ts, config.ts, the source
- * files below components/ and the pinned package versions. Tests, documentation and the rehearsal are not
- * included. It is computed once per process.
+ * files below components/, and the versions of the program and of its packages. Tests, documentation, the rehearsal
+ * and development tools are not included. It is computed once per process.
  */
 export function programDigest(): string {
   cachedDigest ??= digestOfProgram(PROJECT_ROOT);
@@ -26,13 +48,9 @@ export function digestOfProgram(root: string): string {
   }
   const { version, dependencies, devDependencies } = JSON.parse(
     readFileSync(join(root, "package.json"), "utf8"),
-  ) as {
-    version?: unknown;
-    dependencies?: unknown;
-    // These include the libraries that are built into the package.
-    devDependencies?: unknown;
-  };
-  return hash.update(JSON.stringify({ version, dependencies, devDependencies })).digest("hex");
+  ) as Manifest;
+  const packages = PROGRAM_PACKAGES.map((name) => devDependencies?.[name] ?? dependencies?.[name]);
+  return hash.update(JSON.stringify({ version, packages })).digest("hex");
 }
 
 function sha256(bytes: Buffer): string {

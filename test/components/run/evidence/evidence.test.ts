@@ -128,6 +128,11 @@ describe("plan digest", () => {
     put("README.md", "documents are no part");
     put("package.json", '{"version":"0.1.0","dependencies":{"zod":"4.6.7"},"scripts":{"x":"y"}}');
     assert.equal(digestOfProgram(root), before);
+    put(
+      "package.json",
+      '{"version":"0.1.0","dependencies":{"zod":"4.6.7"},"devDependencies":{"prettier":"3.0.0"}}',
+    );
+    assert.equal(digestOfProgram(root), before);
     put("components/steps/a.sh", "4");
     const script = digestOfProgram(root);
     put("components/steps/b.ts", "");
