@@ -1,5 +1,5 @@
-// Determines the `dependencies` of package.json. npm ignores a package's lock file or shrinkwrap when it installs
-// a tarball or a Git URL, so package.json itself names the exact version of each package that Pulumi's packages need.
+// Determines the `dependencies` of the tarball's package.json. npm ignores a package's lock file or shrinkwrap when it
+// installs a tarball, so that package.json names the exact version of each package that Pulumi's packages need.
 
 export interface LockedPackage {
   /** The package's real name, if it is installed under an alias. */
@@ -14,9 +14,6 @@ export interface LockedPackage {
 /** The member `packages` of a lock file: the packages by their folders. The empty name is the project. */
 export type LockedPackages = Readonly<Record<string, LockedPackage>>;
 
-/** The packages that an installed project loads from node_modules. All other libraries are built into dist/. */
-export const PULUMI_PACKAGES: readonly string[] = ["@pulumi/command", "@pulumi/kubernetes", "@pulumi/pulumi"];
-
 /** Returns the name and the version of each package that users install, as `dependencies` would list them. */
 export function installedVersions(packages: LockedPackages): (readonly [name: string, version: string])[] {
   return Object.entries(packages)
@@ -30,17 +27,11 @@ export function installedVersions(packages: LockedPackages): (readonly [name: st
 /**
  * Returns one exact version for each package that users install. If several versions of a package are needed,
  * it returns the highest, which is the most likely to get another release.
- * @param declaredElsewhere names that are left out, because package.json can list a name only once
  */
-export function pinnedVersions(
-  packages: LockedPackages,
-  declaredElsewhere: readonly string[],
-): Record<string, string> {
-  const ascending = installedVersions(packages)
-    .filter(([name]) => !declaredElsewhere.includes(name))
-    .sort(
-      ([a, first], [b, second]) =>
-        a.localeCompare(b, "en") || first.localeCompare(second, "en", { numeric: true }),
-    );
+export function pinnedVersions(packages: LockedPackages): Record<string, string> {
+  const ascending = installedVersions(packages).sort(
+    ([a, first], [b, second]) =>
+      a.localeCompare(b, "en") || first.localeCompare(second, "en", { numeric: true }),
+  );
   return Object.fromEntries(ascending);
 }

@@ -45,11 +45,12 @@ function versionsIn(lockFile: string): string[] {
   return [...new Set(others.map(([name, version]) => `${name}@${version}`))].sort();
 }
 
-function assertLockedVersions(project: string): void {
-  // npm records in this file what it has really installed.
-  const installed = versionsIn(join(project, "node_modules/.package-lock.json"));
-  assert.deepEqual(installed, versionsIn(join(PROJECT_ROOT, "package-lock.json")));
+/** Returns what npm has really installed in a project. */
+function versionsInstalledIn(project: string): string[] {
+  return versionsIn(join(project, "node_modules/.package-lock.json"));
 }
+
+const LOCKED = versionsIn(join(PROJECT_ROOT, "package-lock.json"));
 
 /** Returns the contents of the built files of the package in `project`, by their paths. */
 function builtFiles(project: string): Map<string, string> {
@@ -79,11 +80,27 @@ describe("the package, away from its checkout", () => {
   after(() => outside.remove());
 
   it("installs the locked version of every package, and no compiler", () => {
-    assertLockedVersions(user);
+    assert.deepEqual(versionsInstalledIn(user), LOCKED);
     assert.deepEqual(
       ["esbuild", "tsx", "typescript"].filter((name) => existsSync(join(user, "node_modules", name))),
       [],
     );
+  });
+
+  it("leaves the checkout clean when it is packed, and leaves no tarball if it cannot be pinned", () => {
+    const changes = () => outside.must(repository, "git", "status", "--porcelain");
+    assert.equal(changes(), "");
+
+    const destination = outside.at("failed");
+    mkdirSync(destination);
+    // Only the script that pins the tarball calls gzipSync.
+    const fault = `require("node:zlib").gzipSync = () => { throw new Error("no memory left"); };`;
+    writeFileSync(outside.at("fault.cjs"), fault);
+    const options = `--node-options=--require=${outside.at("fault.cjs")}`;
+    const { code, text } = outside.run(destination, "npm", "pack", options, repository);
+    assert.notEqual(code, 0);
+    assert.match(text, /no memory left/);
+    assert.deepEqual([changes(), readdirSync(destination)], ["", []]);
   });
 
   it("has readable built files that name their sources, and no path of the machine that built them", () => {
@@ -169,11 +186,14 @@ describe("the package, away from its checkout", () => {
     assert.equal(existsSync(join(user, "node_modules/.cache")), false);
   });
 
-  it("has the same program, built files and versions when it comes from Git", () => {
+  it("has the same program, built files and Pulumi packages when it comes from Git", () => {
     const fromGit = outside.at("from-git");
     mkdirSync(fromGit);
     outside.must(fromGit, "npm", "install", `git+file://${repository}`);
-    assertLockedVersions(fromGit);
+    // What Pulumi's packages need is not locked on this way.
+    const ofPulumi = (versions: string[]) =>
+      versions.filter((one) => /^@pulumi\/(command|kubernetes|pulumi)@/.test(one));
+    assert.deepEqual(ofPulumi(versionsInstalledIn(fromGit)), ofPulumi(LOCKED));
     for (const project of [user, fromGit])
       assert.equal(digestOfProgram(join(project, "node_modules", NAME)), programDigest());
     const [packed, cloned] = [builtFiles(user), builtFiles(fromGit)];

@@ -4,7 +4,7 @@ import { isBuiltin } from "node:module";
 import { join } from "node:path";
 import { preProcessFile } from "typescript";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { pinnedVersions, type LockedPackages } from "../../package/build/pins";
+import { pinnedVersions } from "../../package/build/pins";
 import { PROGRAM_PACKAGES } from "../../components/run/evidence/programDigest";
 
 const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
@@ -55,15 +55,14 @@ describe("the dependencies in package.json", () => {
     );
   });
 
-  it("pin the packages that users install to the versions in the lock file", () => {
-    const { packages } = JSON.parse(read("package-lock.json")) as { packages: LockedPackages };
-    assert.deepEqual(
-      dependencies,
-      pinnedVersions(packages, Object.keys(devDependencies)),
-      "run: npm run pins",
-    );
+  it("are only Pulumi's three packages for an installation, and the lock file has the same list", () => {
+    assert.deepEqual(Object.keys(dependencies), ["@pulumi/command", "@pulumi/kubernetes", "@pulumi/pulumi"]);
+    const { packages } = JSON.parse(read("package-lock.json"));
+    assert.deepEqual(packages[""].dependencies, dependencies, "run: npm run pins");
   });
+});
 
+describe("the dependencies in the tarball's package.json", () => {
   it("pin the highest of several versions, keep an alias, and leave out what only a checkout needs", () => {
     const packages = {
       "": { version: "1.0.0" },
@@ -71,8 +70,7 @@ describe("the dependencies in package.json", () => {
       "node_modules/b": { name: "a", version: "2.0.0" },
       "node_modules/b/node_modules/a": { version: "10.0.0" },
       "node_modules/c": { version: "1.0.0", dev: true },
-      "node_modules/d": { version: "1.0.0" },
     };
-    assert.deepEqual(pinnedVersions(packages, ["d"]), { a: "10.0.0", b: "npm:a@2.0.0" });
+    assert.deepEqual(pinnedVersions(packages), { a: "10.0.0", b: "npm:a@2.0.0" });
   });
 });
