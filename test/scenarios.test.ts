@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { DELIVERIES } from "../components/config/deliveryConfig";
 import { METHOD_NAMES } from "../components/config/migrationMethod";
 import { WRITE_KEEPING_MODES } from "../components/config/rollbackMode";
-import { parseOptions } from "../rehearsal/options/options";
+import { parseOptions } from "../rehearsal/options/parseOptions";
 import { argumentsOf, SCENARIOS } from "./e2e/scenarios";
 
 describe("the table of scenarios", () => {

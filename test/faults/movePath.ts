@@ -3,7 +3,7 @@ import { MIGRATION_STAGES, type Stage } from "../../components/config/configSche
 import { LAST_STAGES } from "../../rehearsal/options/lastStage";
 import type { RunStage } from "../../rehearsal/pulumi/runStages";
 import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
-import { sealProblems } from "../../rehearsal/options/options";
+import { sealProblems } from "../../rehearsal/options/optionRules";
 import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal";
 
 /** Every run stage that a fault can be in. */

@@ -21,7 +21,7 @@ import { readLoadLog, startLoad, type RunningLoad } from "../../rehearsal/load/c
 import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged";
 import { APPLICATIONS } from "../../rehearsal/objects/gitOps";
 import { OWNED_LABEL, SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { parseOptions } from "../../rehearsal/options/options";
+import { parseOptions } from "../../rehearsal/options/parseOptions";
 import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout";

@@ -6,7 +6,8 @@ import { join, resolve } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { kubeconfigPath, up } from "../../rehearsal/cluster/cluster";
-import { parseOptions, type RehearsalOptions } from "../../rehearsal/options/options";
+import { parseOptions } from "../../rehearsal/options/parseOptions";
+import { type RehearsalOptions } from "../../rehearsal/options/options";
 import { loudEnv, watchLeaks } from "./leakWatch";
 import type { RunReport } from "../../rehearsal/report/runReport";
 

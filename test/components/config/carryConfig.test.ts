@@ -8,7 +8,7 @@ import { planSteps, stepsForConfig } from "../../../components/run/plan";
 import { findStepFile } from "../../../components/steps/loadStep";
 import { reusableSpec } from "../../../components/steps/backup/reseedTemplates";
 import { planPartsOf } from "../../../components/gate/derived/planParts";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
 
 function faults(values: Record<string, unknown>): string[] {

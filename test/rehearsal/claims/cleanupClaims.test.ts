@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { FakeKube } from "../../support/fakes/fakeKube";
 import { judgeCleanup } from "../../../rehearsal/claims/cleanupClaims";
 import { runStages } from "../../../rehearsal/pulumi/runStages";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import type { PulumiRun, PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { namesOf } from "../../../rehearsal/objects/names";
 import { evidence } from "../../support/fixtures/evidenceBuilder";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { hardenRollbackClaims, type HardenRollbackView } from "../../../rehearsal/claims/hardenClaims";
 import { parseLoadLog } from "../../../rehearsal/load/loadLog";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { ONE_KEY } from "../../../rehearsal/options/seal";
 
 /** A write each second, one more after `gap` ms, and a read that fails if `why` is given. */

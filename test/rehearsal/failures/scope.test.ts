@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { V1PodSpec, V1Probe } from "@kubernetes/client-node";
 import { whyNoLimit, whyNotCaused } from "../../../rehearsal/failures/scope";
 import { FAILURES } from "../../../rehearsal/options/failures";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 
 function podWith(readinessProbe?: V1Probe): V1PodSpec {
   return { containers: [{ name: "openbao", ...(readinessProbe && { readinessProbe }) }] };

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { fluxObjects, OWNER } from "../../../rehearsal/flux/objects";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { PLATFORM_TREE } from "../../../rehearsal/source/platformFiles";
 
 interface Kustomization {

@@ -4,7 +4,7 @@ import { textAt } from "../../../components/cluster/fields";
 import { configMap } from "../../../components/openbao/config/mergedConfig";
 import { auditDevices, listenerTls } from "../../../components/openbao/config/serverConfig";
 import { derive } from "../../../rehearsal/like/derive";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { valuesOf } from "../../../rehearsal/source/sourceServer";
 import { PLAIN_CONFIG, productionOf, type Parts } from "./productionOf";
 

@@ -4,7 +4,7 @@ import { planSteps, stepsForConfig } from "../../../components/run/plan";
 import { derive } from "../../../rehearsal/like/derive";
 import { unrehearsedSteps } from "../../../rehearsal/like/likeSteps";
 import type { Production } from "../../../rehearsal/like/production";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { productionOf } from "./productionOf";

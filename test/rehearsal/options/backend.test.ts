@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { backendEnv, backendProblem, stackNames } from "../../../rehearsal/options/backend";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { parseConfig } from "../../../components/config/readConfig";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { helmValuesText, type SourceVariant } from "../../../rehearsal/source/platformFiles";
 import { parseSeal, sealText, shareKeys } from "../../../rehearsal/options/seal";
 import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";

@@ -9,7 +9,7 @@ import { unnoticedClaim } from "../../../rehearsal/claims/unnoticedClaim";
 import { parseLoadLog } from "../../../rehearsal/load/loadLog";
 import { finishRun } from "../../../rehearsal/report/finishRun";
 import { tempFolder } from "../../support/tempFolder";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { omittedClaims } from "../../../rehearsal/report/omittedClaims";
 
 const REPORT: RunReport = {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { binariesFor, usesKind } from "../../../rehearsal/scenarios/machine";
 import { clientBinaries } from "../../../rehearsal/tools/tools";
 

@@ -7,7 +7,7 @@ import { helmReleaseEdit } from "../../../../../components/checkout/helmReleaseE
 import { pullRequestText } from "../../../../../components/checkout/pullRequest";
 import { renderValues } from "../../../../../components/checkout/renderedValues";
 import { wantsRaft } from "../../../../../components/release/release";
-import { parseOptions } from "../../../../../rehearsal/options/options";
+import { parseOptions } from "../../../../../rehearsal/options/parseOptions";
 import { helmValuesText, platformObjects } from "../../../../../rehearsal/source/platformFiles";
 
 const FILE = "helm/values.yaml";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { parseOptions } from "../../../rehearsal/options/options";
+import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { stageOrder } from "../../../rehearsal/pulumi/runStages";
 import { stackConfig } from "../../../rehearsal/scenarios/stackConfig";
 import { HELP_HINT } from "../../../rehearsal/options/usage";
