@@ -27,8 +27,8 @@ walk_storage_twice() {
   find_in_storage -type f | sort
 }
 
-# Copies $VIEW to a Raft store in $WORK/raft, with the log $1.
-# It sets $copied to the number of entries, and starts $copy_ms anew.
+# Copies $VIEW to a Raft store in $WORK/raft, and writes OpenBao's output to the file $1.
+# It sets $copied to the number of entries, and $copy_ms to the duration of this copy.
 # shellcheck disable=SC2034 # trial.sh reads $copied.
 copy_to_raft() {
   copy_ms=0

@@ -25,7 +25,7 @@ import { withRetries } from "./retries";
  */
 const MAX_IN_FLIGHT = 1000;
 /**
- * Limit for concurrent reads. 64 reads at once can lock up a KV v2 mount on Raft (docs/troubleshooting.md).
+ * Limit for concurrent reads. 64 reads at once can lock up a KV v2 mount on Raft (docs/raft-differences.md).
  */
 const MAX_OPEN_READS = 16;
 /** The client makes one change of changes.ts for this many writes. */
