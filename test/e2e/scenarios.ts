@@ -212,6 +212,13 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     ],
   },
   {
+    name: "upgrade-1.2.0",
+    from: "--all",
+    setUp: "release e9bc9a6d has passed stage cutover",
+    until: "land",
+    tests: (until) => upgrade("e9bc9a6d", "cutover", until),
+  },
+  {
     name: "upgrade-1.1.0",
     from: "--all",
     setUp: "release c603e2e2 has passed stage cutover",
