@@ -18,9 +18,9 @@ const COMPARISON = new RegExp(
 );
 /** The files that declare a line of the plan, a check or a reader to exist for one delivery. */
 const DECLARATIONS = [
+  "gate/checks/shared/withDelivery.ts",
   "gate/deliveries/argocd/argoChecks.ts",
   "gate/deliveries/argocd/readApplication.ts",
-  "gate/checks/shared/withDelivery.ts",
   "run/plan.ts",
 ];
 
