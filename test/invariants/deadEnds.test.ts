@@ -90,6 +90,13 @@ describe("no state of a stage or a rollback is a dead end", function () {
     ["a follower is sealed", "land", /^resume: /, "all pods"],
     ["a follower is sealed", "replicas", /^passed-replicas: /, "all pods"],
     [
+      "a follower is sealed after its step has passed",
+      "replicas",
+      /^apply-replicas: .*raft\/promote/,
+      "all pods",
+      { delivery: "external", unseal: "key Secret", goesBack: true },
+    ],
+    [
       "a follower is sealed while the merge is awaited",
       "land",
       /^resume: .*raft\/configuration/,

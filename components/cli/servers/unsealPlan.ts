@@ -6,7 +6,7 @@ import type { RemedyPart } from "../../config/remedy";
 import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
 import type { Finding } from "../../gate/diagnosis/finding";
 import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
-import { sealIsChanging, pod0, replicasWereAdded } from "../../gate/derived/progress";
+import { sealIsChanging, pod0, followersHaveJoined } from "../../gate/derived/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/derived/seal";
@@ -147,7 +147,7 @@ function heldFollower(facts: StatusFacts, config: MigrationConfig, finding: Find
   const journal = valueOr(facts.journal, []);
   const { completed, isRollingBack } = phaseOf(journal, { replicas: config.replicas });
   const isGrowing =
-    journal.some(isForward) && !isDone(completed, "replicas") && !replicasWereAdded(facts, config.replicas);
+    journal.some(isForward) && !isDone(completed, "replicas") && !followersHaveJoined(facts, config.replicas);
   const run = isRollingBack ? "the rollback" : isGrowing ? "stage replicas" : undefined;
   if (run === undefined || leaderIn(facts) === undefined) return undefined;
   return {

@@ -1,5 +1,5 @@
 // Applies the phase (run/phase.ts) to what the gate has read, and answers the questions that checks ask about it.
-import { isEntryOf } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
 import { reaches, type Stage, type MigrationConfig } from "../../config/configSchema";
 import { valueOr } from "../read/observed";
@@ -152,16 +152,28 @@ export function replicasAreUnderWay(state: ClusterState): boolean {
   return isOnRaft && (set?.replicas ?? 0) > 1 && !isPast;
 }
 
+/** Returns the journal's entries since the last follower became a voter. Before that, and in a rollback, there are none. */
+function sinceLastFollower(
+  { journal }: Pick<ClusterState, "journal">,
+  replicas: number,
+): readonly JournalEntry[] {
+  const entries = valueOr(journal, []);
+  const step = replicas === 1 ? "apply-replicas" : (`follower-${replicas - 1}` as const);
+  const joined = entries.findIndex(isEntryOf(step, "done", "found"));
+  return joined < 0 || phaseOf(entries).isRollingBack ? [] : entries.slice(joined);
+}
+
+/** Returns true if the step of the last follower has passed. The remaining steps of stage replicas unseal no server. */
+export function followersHaveJoined(state: Pick<ClusterState, "journal">, replicas: number): boolean {
+  return sinceLastFollower(state, replicas).length > 0;
+}
+
 /**
  * Returns true if the journal shows that stage replicas has added this many servers. A voter that is missing
  * afterwards is a fault, and does not mean that the stage is still under way.
  */
-export function replicasWereAdded({ journal }: Pick<ClusterState, "journal">, replicas: number): boolean {
-  const entries = valueOr(journal, []);
-  const joined =
-    replicas === 1 ? 0 : entries.findIndex(isEntryOf(`follower-${replicas - 1}`, "done", "found"));
-  const isApplied = joined >= 0 && entries.slice(joined).some(isEntryOf("apply-replicas", "done", "found"));
-  return isApplied && !phaseOf(entries).isRollingBack;
+export function replicasWereAdded(state: Pick<ClusterState, "journal">, replicas: number): boolean {
+  return sinceLastFollower(state, replicas).some(isEntryOf("apply-replicas", "done", "found"));
 }
 
 /**

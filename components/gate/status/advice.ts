@@ -16,7 +16,7 @@ import { unsealMethodIn } from "../derived/seal";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
 import { mergeInstructions } from "../../run/awaitedMerge";
 import { isFirstClaimReplaced } from "../derived/replacedVolume";
-import { hasLanded, isBackOnFileStorage, replicasWereAdded } from "../derived/progress";
+import { hasLanded, isBackOnFileStorage, followersHaveJoined } from "../derived/progress";
 import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
@@ -55,10 +55,10 @@ export function pendingManualAction(
   // follower's pod before any run has begun.
   const addsNodes =
     seen.diagnosis.served !== false && repeatsForMoreNodes("replicas", journal, config.replicas);
-  // Once all nodes have been added, the gate stops a run while a server is sealed, so no step would unseal it.
+  // Once all followers have joined, no step unseals a server, and the gate soon stops a run while one is sealed.
   const needsUnsealedServers = (stage: Stage) =>
     seen.run === undefined &&
-    (stage === "replicas" ? replicasWereAdded(facts, config.replicas) : ["verify", "land"].includes(stage));
+    (stage === "replicas" ? followersHaveJoined(facts, config.replicas) : ["verify", "land"].includes(stage));
   const isUnderWay =
     addsNodes ||
     rollbackState(journal).underWay ||
