@@ -1,6 +1,6 @@
 // The fixed list of what `npm test` runs. Each part is a process, whose tests are counted by mocha's summary.
 import { SCENARIOS } from "./e2e/scenarios";
-import { SCENARIO, type Scope } from "./scopes";
+import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes";
 
 export interface Part {
   readonly name: string;
@@ -16,6 +16,9 @@ const NO_SKIPS = "NO_SKIPS";
 
 /** The Jobs' scripts sync their whole file system, which takes long on a disk that a cluster is writing to. */
 const IN_MEMORY = ["--require", "./test/support/tempInMemory.cjs"];
+
+/** A unit test that runs as a part of its own must not see the developer's Pulumi login either. */
+const ISOLATED = ["--require", "./test/support/noPulumiLogin.cjs"];
 
 function mocha(files: string, ...options: string[]): readonly string[] {
   const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
@@ -45,6 +48,15 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
   },
   { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
   { name: "file-or-raft-races", from: "--all", command: mocha("test/contract/fileOrRaft/races.test.ts") },
+  {
+    name: "dead-ends",
+    from: "--all",
+    command: [
+      "env",
+      `${ALL_DEAD_ENDS}=1`,
+      ...mocha("test/invariants/deadEnds.test.ts", ...ISOLATED, ...IN_MEMORY),
+    ],
+  },
 ];
 
 export const ON_A_CLUSTER: readonly Part[] = [

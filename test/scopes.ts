@@ -3,7 +3,7 @@ export const SCOPES = ["", "--cluster", "--long", "--all"] as const;
 export type Scope = (typeof SCOPES)[number];
 
 /** The environment variables with which test/all.ts tells a mocha process what to run. */
-export const [SCENARIO, SCOPE] = ["SCENARIO", "SCENARIO_SCOPE"];
+export const [SCENARIO, SCOPE, ALL_DEAD_ENDS] = ["SCENARIO", "SCENARIO_SCOPE", "ALL_DEAD_ENDS"];
 
 /** Returns true if a run of this scope includes the tests that begin with scope `from`. */
 export function runsIn(from: Scope, scope = process.env[SCOPE] ?? "--all"): boolean {

@@ -2,7 +2,7 @@
 // clients of the main Service served within three commands, with every acknowledged write, and must then finish the run.
 import fc from "fast-check";
 import assert from "node:assert/strict";
-import { SCOPE } from "../scopes";
+import { ALL_DEAD_ENDS } from "../scopes";
 import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
 import {
@@ -17,7 +17,7 @@ import { SETUPS, type Setup } from "../support/simulation/simulatedCluster";
 
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 const IS_WRITE = /: (create|mergePatch|replace|remove|helm|request PUT)/;
-const IS_ALL = process.env[SCOPE] === "--all";
+const IS_ALL = process.env[ALL_DEAD_ENDS] === "1";
 const MOMENTS = IS_ALL ? 5 : 1;
 const { seed, numRuns: unsealMethods } = propertyRuns(SETUPS.unseal.length);
 
