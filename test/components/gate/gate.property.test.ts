@@ -18,6 +18,12 @@ import {
 
 const REPORT_BOUND = 200_000;
 
+/**
+ * The cases are seeded, so each property does a fixed amount of work. The largest need about ten seconds of a core, and a
+ * minute when they share two slow cores with the other workers and the linter. This limit is there to end a test that hangs.
+ */
+const HANG_LIMIT_MS = 300_000;
+
 /** Nothing in it can move a terminal's cursor, forge a line or hold a secret. */
 function assertInert(text: string): void {
   assert.ok(text.length < REPORT_BOUND, `${text.length} characters`);
@@ -66,7 +72,7 @@ describe("gate with hostile answers", () => {
       ),
       propertyRuns(300),
     );
-  }).timeout(60_000);
+  }).timeout(HANG_LIMIT_MS);
 
   it("never repeats what the key Secret holds, whatever it is (F25)", async () => {
     const stored = fc.oneof(
@@ -90,7 +96,7 @@ describe("gate with hostile answers", () => {
       }),
       propertyRuns(100),
     );
-  }).timeout(60_000);
+  }).timeout(HANG_LIMIT_MS);
 });
 
 describe("config with hostile values", () => {
@@ -117,7 +123,7 @@ describe("config with hostile values", () => {
       }),
       propertyRuns(10_000),
     );
-  }).timeout(60_000);
+  }).timeout(HANG_LIMIT_MS);
 
   it("names a key that has a length which cannot be measured (F62)", () => {
     const result = parseConfig({ stage: "network", namespace: { length: { toString: 1 } } });
@@ -134,7 +140,7 @@ describe("config with hostile values", () => {
       }),
       propertyRuns(500),
     );
-  }).timeout(60_000);
+  }).timeout(HANG_LIMIT_MS);
 
   it("cuts a value and a key of 1 MB short", async () => {
     const big = "x".repeat(1_000_000);
