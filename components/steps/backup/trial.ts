@@ -8,17 +8,11 @@
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
 // digests come from the live server instead, or for a large store from a new control.
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import { damagedItems, describeDifferences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
-import {
-  compareInventory,
-  differenceNames,
-  type CompareOptions,
-  type Difference,
-} from "../../openbao/inventory/compareInventory";
+import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
+import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
-import { takeInventory, isSecret, withoutSelfMade } from "../../openbao/inventory/inventory";
-import { inventoryKey, loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
-import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { withoutSelfMade } from "../../openbao/inventory/inventory";
+import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import {
   verifiedByAct,
   Refused,
@@ -28,17 +22,17 @@ import {
   type Observation,
 } from "../../run/step";
 import { nodeAtStop } from "../../server/serverPods";
-import { readControl, runTrialMigration, type TrialOptions } from "../../server/trialRun";
+import { runTrialMigration } from "../../server/trialRun";
 import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
-import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { isSmall, reusableTrial, setupDigest } from "./reusableTrial";
+import { readSecrets, readSecretsFromControl } from "./sinceTrial";
+import { inventoryLabel, loadLiveInventory, planReading } from "./trialReading";
 import { amount } from "../../text/text";
-import { pulumi as pulumiCommand, rollback } from "../../config/commands";
+import { rollback } from "../../config/commands";
 import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
-import { windowFor } from "../../openbao/inventory/readWindow";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import type { TrialTimes } from "../../run/expectedOutage";
 import { NOTE } from "../../run/stepEvents";
@@ -130,72 +124,6 @@ async function nameRecordedChanges(ctx: StepContext, { changedByRestart }: Facts
   if (listing !== undefined) writeRestartNames(ctx, listing, changedByRestart);
 }
 
-function inventoryLabel(step: string): string {
-  return step === "trial-cutover" ? "cutover" : "backup";
-}
-
-/**
- * Reads the secrets from the live server and adds their digests to the content inventory. This is needed when
- * the trial migration, which reads them from a copy, is skipped: otherwise only the names of the secrets
- * would be compared after the cutover. The inventory step has read them already if it expected that.
- */
-async function readSecrets(ctx: StepContext): Promise<void> {
-  const { before, label } = await loadLiveInventory(ctx);
-  if (before.entries.some((entry) => isSecret(entry) && entry.digests.length > 0)) return;
-  const read = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before });
-  await saveInventory(ctx.kube, ctx.input.namespace, label, withValues(before, read));
-}
-
-/** Like `readSecrets`, but reads a copy on file storage, and there only what may have changed since the last trial. */
-async function readSecretsFromControl(ctx: StepContext): Promise<Facts<"trial">> {
-  const { kube, input } = ctx;
-  const { before, label } = await loadLiveInventory(ctx);
-  const { options, allowed } = await planReading(
-    ctx,
-    before,
-    await loadInventory(kube, input.namespace, "backup"),
-  );
-  const { facts, found } = await readControl(ctx, options);
-  const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
-  const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
-  await saveInventory(kube, input.namespace, label, withValues(before, values));
-  return { changedByRestart };
-}
-
-interface Reading {
-  readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read">;
-  /** The differences between a copy and the live server that are no fault. */
-  readonly allowed: CompareOptions;
-  /** The mounts whose data a copy lacks. */
-  readonly omitted: readonly string[];
-}
-
-/** Decides what a copy of the running server contains, and how it is read. */
-async function planReading(ctx: StepContext, before: Inventory, versionsFrom?: Inventory): Promise<Reading> {
-  const { kube, input } = ctx;
-  const [token, hmacKey, { pod0 }] = await Promise.all([
-    ctx.token(),
-    inventoryKey(kube, input.namespace),
-    readServerState(ctx),
-  ]);
-  const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
-  return {
-    options: {
-      quiet: mounts.quiet,
-      node: pod0?.spec?.nodeName,
-      read: async (bao) =>
-        takeInventory(bao, token, {
-          hmacKey,
-          before,
-          versionsFrom,
-          window: await windowFor(kube, input.namespace, bao.where),
-        }),
-    },
-    allowed: { volatile: [...input.volatile, ...mounts.asleep, ...NOT_ON_COPIES], accepted: input.accepted },
-    omitted: mounts.described,
-  };
-}
-
 /** Runs the trial migration while the live server is running, and judges the migrated copy. */
 async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
@@ -247,27 +175,6 @@ async function expectedRaftConfig(ctx: StepContext): Promise<ConfigTrial | undef
   ]);
   if (isApplied) return undefined;
   return planConfigTrial(ctx, await expectedRendering(kube, input, release, storeFacts(entries), rendered));
-}
-
-/**
- * Loads the content inventory that the preceding inventory step took of the live server.
- * @throws Refused if the inventory no longer exists
- */
-async function loadLiveInventory({
-  kube,
-  input,
-}: StepContext): Promise<{ before: Inventory; label: string }> {
-  const label = inventoryLabel(input.step);
-  const before = await loadInventory(kube, input.namespace, label);
-  if (before !== undefined) return { before, label };
-  throw new Refused(
-    `the inventory of the server's content ("${label}") is gone from namespace "${input.namespace}"`,
-    "F74",
-    [
-      "Stage backup has to be repeated. Clear Pulumi's state, which leaves OpenBao as it is:",
-      pulumiCommand("destroy"),
-    ],
-  );
 }
 
 /**

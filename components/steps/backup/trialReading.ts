@@ -1,0 +1,75 @@
+// Decides what a test server's copy of the running server contains, how it is read, and what it is compared with.
+import { pulumi as pulumiCommand } from "../../config/commands";
+import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import type { CompareOptions } from "../../openbao/inventory/compareInventory";
+import type { Inventory } from "../../openbao/inventory/entries";
+import { takeInventory } from "../../openbao/inventory/inventory";
+import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
+import { windowFor } from "../../openbao/inventory/readWindow";
+import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { Refused, type StepContext } from "../../run/step";
+import { readServerState } from "../../server/serverState";
+import type { TrialOptions } from "../../server/trialRun";
+
+interface Reading {
+  readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read">;
+  /** The differences between a copy and the live server that are no fault. */
+  readonly allowed: CompareOptions;
+  /** The mounts whose data a copy lacks. */
+  readonly omitted: readonly string[];
+}
+
+/** Decides what a copy of the running server contains, and how it is read. */
+export async function planReading(
+  ctx: StepContext,
+  before: Inventory,
+  versionsFrom?: Inventory,
+): Promise<Reading> {
+  const { kube, input } = ctx;
+  const [token, hmacKey, { pod0 }] = await Promise.all([
+    ctx.token(),
+    inventoryKey(kube, input.namespace),
+    readServerState(ctx),
+  ]);
+  const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
+  return {
+    options: {
+      quiet: mounts.quiet,
+      node: pod0?.spec?.nodeName,
+      read: async (bao) =>
+        takeInventory(bao, token, {
+          hmacKey,
+          before,
+          versionsFrom,
+          window: await windowFor(kube, input.namespace, bao.where),
+        }),
+    },
+    allowed: { volatile: [...input.volatile, ...mounts.asleep, ...NOT_ON_COPIES], accepted: input.accepted },
+    omitted: mounts.described,
+  };
+}
+
+export function inventoryLabel(step: string): string {
+  return step === "trial-cutover" ? "cutover" : "backup";
+}
+
+/**
+ * Loads the content inventory that the preceding inventory step took of the live server.
+ * @throws Refused if the inventory no longer exists
+ */
+export async function loadLiveInventory({
+  kube,
+  input,
+}: StepContext): Promise<{ before: Inventory; label: string }> {
+  const label = inventoryLabel(input.step);
+  const before = await loadInventory(kube, input.namespace, label);
+  if (before !== undefined) return { before, label };
+  throw new Refused(
+    `the inventory of the server's content ("${label}") is gone from namespace "${input.namespace}"`,
+    "F74",
+    [
+      "Stage backup has to be repeated. Clear Pulumi's state, which leaves OpenBao as it is:",
+      pulumiCommand("destroy"),
+    ],
+  );
+}
