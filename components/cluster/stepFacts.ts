@@ -57,6 +57,8 @@ export interface EveryStep {
   pausedAgain?: boolean;
   /** Why the step that has ended an outage could not confirm that the Services route to the server. */
   notRouted?: string;
+  /** In a refusal, the number of storage entries that would not open on Raft. Step stop can repeat the trial that finds them. */
+  unopened?: number;
 }
 
 // The types below are groups of fields that several steps share.
@@ -171,6 +173,13 @@ export interface NotCompared {
  * that the config allows.
  */
 export type TrialComparison = NotCompared & { compared: number; lost: number; excused: number };
+
+/** The result of opening the storage entries on a test server. Releases up to 1.3.0 did not open them. */
+export interface EntryProof {
+  opened: number;
+  /** The number of entries that do not open, and whose loss the user has accepted. */
+  givenUp: number;
+}
 
 type Difference = "equal" | "decrypted" | "newer" | "changed" | "added" | "lost" | "regressed" | "excused";
 type Counted = `${"tokens" | "leases"}${"Before" | "After"}`;

@@ -50,7 +50,7 @@ omit_from_view() {
 # anything outside its pod. The view omits the leases of secrets engines (which the server would revoke at
 # real databases), the audit devices, and the data of all mounts except those in /job/quiet, which lists the
 # mounts that never change external systems. It also omits the rate limit quotas, which would throttle the
-# program while it reads the copy.
+# program while it reads the copy. $2 can name another list than /job/quiet.
 build_isolated_view() {
   build_view "$1"
   for path in "$1"/sys/quotas "$1"/namespaces/*/sys/quotas; do
@@ -67,7 +67,7 @@ build_isolated_view() {
     "$1"/namespaces/*/logical/* "$1"/namespaces/*/auth/*; do
     # The identity store, the only mount with a folder "packer", stays among the entries that are copied (the
     # view). OpenBao refuses the token of a login whose entity is missing.
-    [ ! -e "$path" ] || [ -d "$path/packer" ] || grep -qxF "${path#"$1"/}" /job/quiet || omit_from_view "${path#"$1"/}"
+    [ ! -e "$path" ] || [ -d "$path/packer" ] || grep -qxF "${path#"$1"/}" "${2:-/job/quiet}" || omit_from_view "${path#"$1"/}"
   done
 }
 

@@ -30,8 +30,9 @@ for name in API_ADDR CLUSTER_ADDR REDIRECT_ADDR ADVERTISE_ADDR RAFT_PATH RAFT_NO
 done
 
 # Log lines that are not reported. They appear only because the isolated server has no peers, audit device or
-# ServiceAccount, or they are configuration warnings that the real server logs, too.
-EXPECTED_LOG_LINES='storage\.raft|audit table|HA lock|secrets/kubernetes\.io|unsupported field|backend is deprecated'
+# ServiceAccount, or they are configuration warnings that the real server logs, too. An existence check fails for an entry that
+# does not open, which the program reports itself.
+EXPECTED_LOG_LINES='storage\.raft|audit table|HA lock|secrets/kubernetes\.io|unsupported field|backend is deprecated|failed to run existence check'
 
 # Prints the last $2 distinct errors and warnings of the server log $1, without the fields that may contain
 # the name of a secret.

@@ -78,7 +78,7 @@ export const TRIAL = "openbao-raft-trial";
 /**
  * Describes the Job of the trial migration, which migrates a copy of the data and starts a test server on it.
  * The configs of its server are in `secretFiles`.
- * @param unsealMethod how the store is unsealed. With key holders, the timeout allows for three unseals by
+ * @param unsealMethod how the store is unsealed. With key holders, the timeout allows for four unseals by
  * hand.
  */
 export function trialJob(
@@ -101,10 +101,11 @@ export function trialJob(
       "serve.sh",
       "tryConfig.sh",
       "timedCopy.sh",
+      "unloadedMounts.sh",
     ],
     graceSeconds: REMOVE_COPY_SECONDS,
     sourceAt: "/openbao/source",
-    timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 3 * unsealTimeoutSeconds : 0),
+    timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 4 * unsealTimeoutSeconds : 0),
     besideServer: true,
     network: true,
     trial: { autoUnseal: unsealMethod === "itself" },

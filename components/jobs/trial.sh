@@ -6,9 +6,10 @@
 # 2. Migrate that copy to Raft in the work folder.
 # 3. Start a server on it twice. Each time, the program unseals the server, checks it and seals it again
 #    (serve.sh).
-# 4. Copy the Raft store back into files, and save the mount tables and Raft's TLS keyring for carry.sh.
+# 4. Copy the Raft store back into files, and save the mount tables and Raft's TLS keyring for carry.sh. If /job/unloaded
+#    lists any mounts, start a further server that has their entries, but does not load them (unloadedMounts.sh).
 # 5. Complete the times from which the program estimates the outage (timedCopy.sh).
-# 6. Log the result after "@facts", and start a server a third time, on the same copy as file storage. This is the
+# 6. Log the result after "@facts", and start the last server, on the same copy as file storage. This is the
 #    control, with which the program compares the migrated copy. The program then deletes the Job.
 #
 # With ONLY_CONTROL=yes it skips 2 to 5, and leaves the marker files of the last trial as they are.
@@ -50,6 +51,8 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep
 . /job/tryConfig.sh
 # shellcheck source=timedCopy.sh
 . /job/timedCopy.sh
+# shellcheck source=unloadedMounts.sh
+. /job/unloadedMounts.sh
 
 [ ! -f /job/config-0.hcl ] || try_config
 
@@ -122,6 +125,7 @@ fi
 { cp "$WORK/back/core/raft/_tls" "$KEEP/raft-tls" && { tls_sums "$COPY" && list_tls_witnesses "$COPY"; } > "$KEEP/raft-tls.sum"; } 2> /dev/null || true
 mounts=$(hash_mount_tables "$COPY" | sha256sum | cut -d' ' -f1)
 facts="\"copied\":$copied,\"frozenAt\":$frozen_at,\"mounts\":\"$mounts\",\"carrySeconds\":$((copied_at - started)),\"serveSeconds\":$((checked_at - copied_at)),\"tables\":$saved_tables"
+[ ! -s /job/unloaded ] || serve_unloaded_mounts
 
 # --- 5. Complete the times ---
 # If the isolated copy lacks many entries, such as leases or certificates, all entries are copied for the times alone.

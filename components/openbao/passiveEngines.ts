@@ -23,6 +23,7 @@ const QUIET_METHODS = Object.keys(AUTH_SHAPES);
  * the copy change external systems.
  */
 export interface MountsOfCopy {
+  readonly all: readonly Mount[];
   /** The storage paths of the mounts that never change external systems. The copy may contain their data. */
   readonly quiet: readonly string[];
   /**
@@ -45,6 +46,7 @@ export async function mountsOfCopy(bao: OpenBao, token: Credential): Promise<Mou
   const mounts = await listMounts(bao, token);
   const asleep = mounts.filter(({ isQuiet }) => !isQuiet);
   return {
+    all: mounts,
     quiet: mounts.filter(({ isQuiet }) => isQuiet).map(({ storage }) => storage),
     asleep: asleep.map(({ path }) => path),
     described: asleep.map(({ path, type }) => `${path} (${type})`),
@@ -56,9 +58,13 @@ export async function mountsOfCopy(bao: OpenBao, token: Credential): Promise<Mou
 export interface Mount {
   /** Namespace and API path. */
   readonly path: string;
+  /** The namespace's path with a trailing slash, or "" for the root namespace. */
+  readonly namespace: string;
   /** The storage path of the mount's data, without a trailing slash. */
   readonly storage: string;
   readonly type: string;
+  /** The type of a built-in engine or auth method, with "kv-v2" for that version. It is absent for a plugin of any name. */
+  readonly builtIn?: string;
   /** True if the mount never changes external systems on its own. */
   readonly isQuiet: boolean;
 }
@@ -71,13 +77,17 @@ export async function listMounts(bao: OpenBao, token: Credential): Promise<Mount
       const reply = await bao.request("GET", `/v1/sys/${table}`, { token, namespace });
       if (reply.status !== 200) throw unexpected(bao, "the list of mounts", reply);
       for (const [path, about] of Object.entries(record(record(reply.body)["data"]))) {
-        const { type, uuid } = record(about);
+        const { type, uuid, options, running_sha256: pluginHash } = record(about);
+        // Inside a namespace, the types of the built-in mounts have the prefix "ns_".
+        const plainType = String(type).replace(/^ns_/, "");
+        const isKv2 = plainType === "kv" && record(options)["version"] === "2";
         mounts.push({
           path: namespace + prefix + path,
+          namespace,
           storage: `${storage}${folder}/${String(uuid)}`,
           type: String(type),
-          // Inside a namespace, the types of the built-in mounts have the prefix "ns_".
-          isQuiet: types.includes(String(type).replace(/^ns_/, "")),
+          ...(!pluginHash && { builtIn: isKv2 ? "kv-v2" : plainType }),
+          isQuiet: types.includes(plainType),
         });
       }
     }

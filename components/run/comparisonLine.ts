@@ -1,11 +1,11 @@
 // The sentences that end a comparison. They count items, which are what OpenBao's API shows. The word "entry" is kept for
 // the storage entries that are copied.
 import { clean } from "../text/text";
-import type { Comparison, TrialComparison } from "../cluster/stepFacts";
+import type { Comparison, EntryProof, TrialComparison } from "../cluster/stepFacts";
 import { Refused, type StepContext } from "./step";
 
 /** The counts of a comparison, as the journal has them. An earlier release may have left any of them out. */
-export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison>>;
+export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison & EntryProof>>;
 
 /** Says what the items were compared on, in the sentence of a trial migration or a trial of a rollback. */
 export const ON_TRIAL_COPY = "on a trial copy";
@@ -42,7 +42,23 @@ export function comparisonSentence(counts: ComparisonCounts, basis = ""): string
           { deleted, changed: changed + newer, "added while the server was in use": added },
           { "missing or different without an explanation": lost + regressed, "allowed to differ": excused },
         );
-  return `Compared ${formatItems(compared)}${basis && ` ${basis}`}: ${results}`;
+  const givenUp = counts.givenUp ? `, apart from ${describeGivenUp(counts.givenUp)}` : "";
+  return `Compared ${formatItems(compared)}${basis && ` ${basis}`}: ${results}${givenUp}`;
+}
+
+/** Formats a number of storage entries, such as "1 storage entry" or "1,204 storage entries". */
+export function formatEntries(count: number): string {
+  return `${count.toLocaleString("en")} storage ${count === 1 ? "entry" : "entries"}`;
+}
+
+function describeGivenUp(count: number): string {
+  return `${formatEntries(count)} whose loss you have accepted`;
+}
+
+/** Returns a sentence without its full stop that says how many storage entries a test server has opened. */
+export function entryProofSentence({ opened, givenUp }: EntryProof): string {
+  const others = givenUp > 0 ? `, and could not open ${describeGivenUp(givenUp)}` : "";
+  return `A test server has opened the ${formatEntries(opened)} whose names the copy could change${others}`;
 }
 
 function listCounts(always: Record<string, number>, unlessZero: Record<string, number>): string {

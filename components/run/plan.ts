@@ -123,7 +123,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-backup",     "backupInventory",   "keys", SOURCE,   "H2 I48"],
     ["file-copy",            "fileCopy",          "",     FILES,    "I17 I18 F17 F19 F20 F33"],
     ["key-proof",            "keyProof",          "keys", FILES,    "F24 F26 F33 I18"],
-    ["trial",                "trial",             "keys", FILES,    "F23 I11 I18", { input: raftConfigInput }],
+    ["trial",                "trial",             "keys", FILES,    "F23 F119 I11 I18", { input: raftConfigInput }],
     ["backup-file",          "backupFile",        "",     FILES,    "F38 F65 I18",
       { ...onlyIf("backup.file", ({ backup }) => backup?.file !== undefined), input: ({ backup }) => ({ file: backup?.file }) }],
     ["snapshot",             "snapshot",          "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
@@ -134,7 +134,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-cutover",    "cutoverInventory",  "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
     ["key-proof-cutover",    "keyProof",          "keys", FILES,    "F24 F26 F33", REPEATED],
-    ["trial-cutover",        "trial",             "keys", FILES,    "F23 I11 I18", { ...REPEATED, input: raftConfigInput }],
+    ["trial-cutover",        "trial",             "keys", FILES,    "F23 F119 I11 I18", { ...REPEATED, input: raftConfigInput }],
     ["reseed-check",         "reseedCheck",       "",     RESEED,   "I48", REPEATED],
     ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", ASKS],
     // Step stop has two lines, because only on file storage does it check that the key was tested, and apply

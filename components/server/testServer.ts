@@ -331,6 +331,10 @@ function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): vo
       `the volume has no room for ${copy.name === "trial" ? "the trial's copy of the file storage" : "the new file storage"}. Enlarge the volume`,
       "F33",
     ],
+    26: [
+      `it is not proven that the storage entries of your plugins open on Raft, because a mount was not found in the copy's mount tables. Somebody may just have changed the mounts, so run the same command again. ${UNTOUCHED}`,
+      "F119",
+    ],
     29: MISSING_TOOL,
   });
 }

@@ -6,6 +6,7 @@ import type { UnsealKey } from "../openbao/keys/keySecret";
 import { sealStatusIfUp } from "../openbao/openBaoStatus";
 import { newestProof, type UnsealMethod } from "../openbao/keys/unsealMethod";
 import type { OpenBao } from "../openbao/openBaoClient";
+import type { Mount } from "../openbao/passiveEngines";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
 import { unsealTestServer } from "./copyServer";
@@ -19,6 +20,9 @@ const KEEP_ALIVE_MS = 20_000;
 /** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */
 const MANY_ENTRIES = 10_000;
 
+/** The start of the test server on which the entries of the unloaded mounts are opened. It comes before the control. */
+const UNLOADED_START = 4;
+
 type Read<T> = (bao: OpenBao, token: Credential) => Promise<T>;
 
 export interface TrialOptions<T> {
@@ -26,6 +30,10 @@ export interface TrialOptions<T> {
   readonly node: string | undefined;
   /** The storage paths of the mounts whose data may be included in the test copy. */
   readonly quiet: readonly string[];
+  /** Opens the storage entries on a test server that has the raw endpoint. @default they are not opened */
+  readonly open?: (bao: OpenBao, token: Credential, only?: readonly Mount[]) => Promise<void>;
+  /** The mounts whose entries are opened on a further test server, which does not load those mounts. @default none */
+  readonly unloaded?: readonly Mount[];
   /** The config that the server is expected to get on Raft, which OpenBao judges first. @default none */
   readonly raftConfig?: ConfigTrial | undefined;
   /** Reads the test server, on Raft at its second start, and on file storage for the control. */
@@ -44,8 +52,8 @@ export interface TrialResult<T> {
 /**
  * Runs the trial migration, without changing the real server. A Job migrates a copy of the file storage to
  * Raft, and starts a test server on it twice. After the first start, the mount tables are repaired if this
- * OpenBao version needs that. The second start shows how every later start will behave. A third start serves the
- * same copy from file storage, as the control.
+ * OpenBao version needs that. The second start shows how every later start will behave, and opens the storage entries. The
+ * last start serves the same copy from file storage, as the control.
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runTrialMigration<T>(
@@ -59,7 +67,10 @@ export async function runTrialMigration<T>(
     const key = () => (testedKey === undefined ? provenKey(ctx) : Promise.resolve(testedKey));
     const during = await createStartHandler(ctx, copy, running, key);
     const repaired = await during(1, repairMountTables);
-    const migrated = await during(2, options.read);
+    const migrated = await during(2, openAndRead(options));
+    const { open, unloaded = [] } = options;
+    if (open !== undefined && unloaded.length > 0)
+      await during(UNLOADED_START, (bao, token) => open(bao, token, unloaded));
     await running.waitForLogLine("@start 3", ctx.input.copyTimeoutSeconds);
     if (!(await keepingAlive(running, options.needsControl(migrated, unsealMethod))))
       return { repaired, migrated };
@@ -72,7 +83,7 @@ export async function runTrialMigration<T>(
   return { facts: { ...facts, repaired, opener: recordedMethod, store, terms, version }, ...read };
 }
 
-/** Starts only the control, in order to read the present content without burdening the real server. It needs the unseal key. */
+/** Starts only the control, in order to read the file storage as it is now, without the real server. */
 export async function readControl<T>(
   ctx: StepContext,
   options: Omit<TrialOptions<T>, "needsControl">,
@@ -82,8 +93,15 @@ export async function readControl<T>(
   return runTestServer(ctx, { ...copy, job: { ...job, env } }, async ({ pod, bao, waitForLogLine }) => {
     await waitForLogLine("@start 3", ctx.input.copyTimeoutSeconds);
     await unsealTestServer(ctx, pod, () => provenKey(ctx), copy.port);
-    return options.read(bao, await ctx.token());
+    return openAndRead(options)(bao, await ctx.token());
   });
+}
+
+function openAndRead<T>({ open, read }: Pick<TrialOptions<T>, "open" | "read">): Read<T> {
+  return async (bao, token) => {
+    await open?.(bao, token);
+    return read(bao, token);
+  };
 }
 
 /** Waits for other work, and meanwhile polls the test server, because the Job stops a server that gets no requests. */
@@ -109,24 +127,27 @@ async function planCopy<T>(ctx: StepContext, options: Omit<TrialOptions<T>, "nee
   };
   const memory = fitsMemory(copied?.observed);
   const isLarge = Number(copied?.observed.entries) > MANY_ENTRIES;
+  // The mount tables are repaired, and the entries are opened, through the raw storage endpoint.
+  const onRaft = trialConfig(source, { ...server, rawStorage: true });
   const job = trialJob(input, {
     unsealMethod: pod.unsealMethod,
     trial,
     files: {
       ...migrateConfigs(release, server.maxEntryBytes),
       quiet: options.quiet.map((path) => `${path}\n`).join(""),
+      unloaded: (options.unloaded ?? []).map(({ storage }) => `${storage}\n`).join(""),
     },
     secretFiles: {
       ...options.raftConfig?.secretFiles,
-      // The first start on Raft enables the raw storage endpoint, so that the mount tables can be repaired.
-      "start-1.hcl": trialConfig(source, { ...server, rawStorage: true }),
-      "start-2.hcl": trialConfig(source, { ...server, rawStorage: false }),
+      "start-1.hcl": onRaft,
+      "start-2.hcl": onRaft,
       "start-3.hcl": trialConfig(source, {
         ...server,
         path: "/scratch/file",
         onFile: true,
-        rawStorage: false,
+        rawStorage: true,
       }),
+      [`start-${UNLOADED_START}.hcl`]: onRaft,
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}`, ...(memory && isLarge && FEWER_COLLECTIONS) },
     memory,

@@ -1,6 +1,6 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
-import { isEntryOf, type JournalEntry } from "../cluster/journal";
+import { isEntryOf } from "../cluster/journal";
 import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { findAffectedMounts } from "../openbao/differences/affectedMounts";
@@ -50,13 +50,11 @@ type CompareStep = Extract<StepId, `compare-${string}`>;
  * Creates a step that takes an inventory of OpenBao's content once, and stores it under `label`.
  * @param of "source" for the old server before the migration, "moved" for the new store after a snapshot or
  * the user's Jobs have filled it
- * @param skipsTrial tells from the journal whether the trial migration after this step will probably be skipped
  */
 export function inventoryStep(
   id: InventoryStep,
   label: string,
   of: "source" | "moved" = "source",
-  skipsTrial: (journal: readonly JournalEntry[]) => boolean = () => false,
 ): Step<InventoryStep> {
   return {
     id,
@@ -89,7 +87,7 @@ export function inventoryStep(
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
       const { path, namespace, release } = ctx.input;
-      const namesOnly = path.fromFileStorage && of === "source" && !skipsTrial(await ctx.journal.entries());
+      const namesOnly = path.fromFileStorage && of === "source";
       const earlier =
         path.fromFileStorage && label === "cutover"
           ? await loadInventory(ctx.kube, namespace, "backup")

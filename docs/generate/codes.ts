@@ -475,6 +475,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "On Raft, a transit mount with a cache can keep a key only in the leader's memory. After the next change of leader, its ciphertexts cannot be decrypted.",
     "Before the cutover, run the stage again, which adds `disable_cache = true`. After the cutover, store the keys before you restart anything: docs/raft-differences.md.",
   ],
+  F119: [
+    "A storage entry would not open on Raft. It is damaged, or its name has an extra slash, which file storage ignores and the copy to Raft drops.",
+    "Store the entry under a name without that slash, or accept its loss: docs/troubleshooting.md#an-entry-does-not-open.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

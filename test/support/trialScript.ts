@@ -25,6 +25,8 @@ export interface TrialOptions {
   readonly key: string;
   readonly token: string;
   readonly quiet: readonly string[];
+  /** The storage paths of the mounts whose entries start 4 has. @default none */
+  readonly unloaded?: readonly string[];
   /** A `seal` stanza, or other settings of the source's config. @default none */
   readonly seal?: string;
   /** Variables of the pod. */
@@ -44,7 +46,7 @@ export interface TrialEnd {
  * @param at what the caller does at each start; the copy is unsealed then
  */
 export async function runTrial(
-  { folder, bao, port, key, token, quiet, seal = "", env = {}, back }: TrialOptions,
+  { folder, bao, port, key, token, quiet, unloaded = [], seal = "", env = {}, back }: TrialOptions,
   at: (start: number, copy: OpenBao) => Promise<void>,
 ): Promise<TrialEnd> {
   const data = join(folder, "data");
@@ -67,18 +69,22 @@ export async function runTrial(
       .replaceAll("127.0.0.1:8200", `127.0.0.1:${port}`)
       .replaceAll("127.0.0.1:8201", `127.0.0.1:${port + 1}`);
   const server = { path: "/scratch/raft", nodeId: "openbao-0", address: "openbao-0.openbao-internal:8201" };
-  const config = (rawStorage: boolean) =>
-    trialConfig(SOURCE + seal, { ...server, maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage });
+  const onRaft = trialConfig(SOURCE + seal, {
+    ...server,
+    maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES,
+    rawStorage: true,
+  });
   const onFiles = trialConfig(SOURCE + seal, {
     ...{ ...server, path: "/scratch/file", onFile: true },
-    ...{ maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage: false },
+    ...{ maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage: back === undefined },
   });
   const script = back === undefined ? "trial.sh" : "trialBack.sh";
   const files = {
     ...migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES),
-    "start-1.hcl": config(true),
-    "start-2.hcl": config(false),
+    "start-1.hcl": onRaft,
+    "start-2.hcl": onRaft,
     "start-3.hcl": onFiles,
+    "start-4.hcl": onRaft,
     ...(back && {
       "start-0.hcl": blankConfig({ ...server, path: "/scratch/source" }),
       "start-2.hcl": onFiles,
@@ -93,9 +99,11 @@ export async function runTrial(
         "fromRaft.sh",
         "tryConfig.sh",
         "timedCopy.sh",
+        "unloadedMounts.sh",
       ],
     }),
     quiet: quiet.join("\n"),
+    unloaded: unloaded.map((path) => `${path}\n`).join(""),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(job, name), moved(text));
   const child = spawn("sh", [join(job, script)], {
@@ -110,7 +118,7 @@ export async function runTrial(
     while (child.exitCode === null && !(await look())) await delay(100);
   };
   await back?.({ pod: "", bao: copy, waitForLogLine: (line) => seen(() => lines.includes(line)) });
-  for (const start of [1, 2, 3]) {
+  for (const start of env["ONLY_CONTROL"] === "yes" ? [3] : unloaded.length > 0 ? [1, 2, 4, 3] : [1, 2, 3]) {
     await seen(() => lines.includes(`@start ${start}`));
     await seen(async () => (await sealStatusIfUp(copy))?.initialized === true);
     await unseal(copy, key).catch(() => undefined);

@@ -111,3 +111,8 @@ export function withoutSelfMade(copy: Inventory): Inventory {
 export function isSecret({ kind }: Pick<InventoryEntry, "kind">): boolean {
   return kind === "kv1" || kind === "kv2";
 }
+
+/** Counts the items that the server has listed, but could not read. */
+export function countUnreadable({ entries }: Inventory): number {
+  return entries.filter(({ digests }) => digests.includes("u")).length;
+}

@@ -85,8 +85,8 @@ function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: stri
     return step === "restart-nodes"
       ? `${ADDITIONAL}: ${restartPurpose(pod, replicas)}.`
       : `${ADDITIONAL}: ${pod} was restarted or sealed outside the planned rounds.`;
-  if (start === 3)
-    return `${ADDITIONAL}: a test server opens the trial's copy on file storage, to show whether the migration has caused a difference.`;
+  if (start >= 3)
+    return `${ADDITIONAL}: a test server opens another copy, to test the entries of plugins and of the LDAP engine, or to show whether the migration has caused a difference.`;
   return step === "snapshot-drill"
     ? `${ADDITIONAL}: the restore of the snapshot on a test server is repeated.`
     : `${ADDITIONAL}: the trial is repeated on a new copy of the store, and this is start ${start} of its test server.`;

@@ -6,7 +6,7 @@
 // - Key holders would have to unseal a new copy twice, so their trial counts at any age.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
 // - If this program has the key, a trial counts for an hour.
-import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { sourceStorage } from "../../openbao/config/serverConfig";
 import { Digester } from "../../openbao/inventory/digester";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
@@ -18,12 +18,6 @@ import { readStatefulSet } from "../../server/serverPods";
 const TRIALS = ["trial", "trial-cutover"] as const;
 const SAME = ["store", "mounts", "version"] as const;
 const MAX_AGE_MS = 3_600_000;
-/**
- * The limits of a small store. Without a trial its secrets are read from the live server, which keeps each of
- * them in its cache. A large store could make that server run out of memory.
- */
-const MAX_ENTRIES = 10_000;
-const MAX_BYTES = 32 * 1024 ** 2;
 
 /**
  * Returns a digest of the server's config and pod template. It is keyed, because the config may contain a
@@ -66,28 +60,10 @@ export async function reusableTrial(
     : undefined;
 }
 
-/**
- * Returns true if the store is small, and the last trial will count unless the server turns out to have changed. The
- * inventory before the stop then reads the secrets at once, which saves a second pass over the live server.
- */
-export function expectsToReuseTrial(entries: readonly JournalEntry[]): boolean {
-  const last = lastTrial(entries);
-  if (last === undefined || !isSmall(entries)) return false;
-  return last.observed.opener === "people" || (last.observed.opener === undefined && isRecent(last));
-}
-
 function lastTrial(entries: readonly JournalEntry[]): JournalEntry<(typeof TRIALS)[number]> | undefined {
   return entries.filter(isEntryOf(TRIALS, "done")).findLast(({ observed }) => observed.reused !== true);
 }
 
 function isRecent({ time }: Pick<JournalEntry, "time">): boolean {
   return Math.abs(Date.now() - Date.parse(time)) < MAX_AGE_MS;
-}
-
-export function isSmall(entries: readonly JournalEntry[]): boolean {
-  const listed =
-    entries.findLast(isEntryOf(["inventory-backup", "inventory-cutover"], "done"))?.observed.entries ??
-    Infinity;
-  const bytes = lastDone(entries, "file-copy")?.observed.bytes ?? Infinity;
-  return listed <= MAX_ENTRIES && bytes <= MAX_BYTES;
 }

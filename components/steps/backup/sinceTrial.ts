@@ -1,37 +1,56 @@
-// Reads the present content in place of a trial migration, if the last trial still counts.
+// Examines what clients have written since the last trial migration, if that trial still counts.
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import { isSecret } from "../../openbao/inventory/inventory";
+import { countUnreadable } from "../../openbao/inventory/inventory";
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import type { Facts, StepContext } from "../../run/step";
 import { readControl } from "../../server/trialRun";
 import { takeInventoryFromPod } from "../inventorySteps";
+import { explainForbidden } from "./entryProof";
 import { warnOfRestart } from "./liveDifferences";
 import { loadLiveInventory, planReading } from "./trialReading";
 
 /**
- * Reads the secrets from the live server and adds their digests to the content inventory. This is needed when
- * the trial migration, which reads them from a copy, is skipped: otherwise only the names of the secrets
- * would be compared after the cutover. The inventory step has read them already if it expected that.
+ * Looks for new entries that would not open on Raft, and adds the digests of the secrets to the inventory, which has only
+ * their names so far.
+ * @returns undefined if only a new trial can tell whether every entry opens
+ * @throws Refused if an entry does not open
  */
-export async function readSecrets(ctx: StepContext): Promise<void> {
-  const { before, label } = await loadLiveInventory(ctx);
-  if (before.entries.some((entry) => isSecret(entry) && entry.digests.length > 0)) return;
-  const read = await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before });
-  await saveInventory(ctx.kube, ctx.input.namespace, label, withValues(before, read));
+export function examineSinceTrial(
+  ctx: StepContext,
+  trial: Facts<"trial">,
+): Promise<Facts<"trial"> | undefined> {
+  // A control would cost the key holders an unseal round.
+  return trial.opener === "people" ? examineLiveServer(ctx, trial) : examineControl(ctx);
 }
 
-/** Like `readSecrets`, but reads a copy on file storage, and there only what may have changed since the last trial. */
-export async function readSecretsFromControl(ctx: StepContext): Promise<Facts<"trial">> {
+/** An entry that would not open on Raft is listed by the running server, but cannot be read under the listed name. */
+async function examineLiveServer(
+  ctx: StepContext,
+  trial: Facts<"trial">,
+): Promise<Facts<"trial"> | undefined> {
+  if (trial.opened === undefined) return undefined;
+  const { before, label } = await loadLiveInventory(ctx);
+  const read = withValues(before, await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before }));
+  if (countUnreadable(read) > (trial.unreadable ?? 0)) return undefined;
+  await saveInventory(ctx.kube, ctx.input.namespace, label, read);
+  return {};
+}
+
+/** Opens the entries of a new copy on file storage, and reads there the secrets that may have changed since the trial. */
+async function examineControl(ctx: StepContext): Promise<Facts<"trial"> | undefined> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const { options, allowed } = await planReading(
+  const { options, prover, allowed } = await planReading(
     ctx,
     before,
     await loadInventory(kube, input.namespace, "backup"),
   );
-  const { facts, found } = await readControl(ctx, options);
+  // The server that opens the entries of these mounts needs the mount tables of a migrated copy.
+  if (options.unloaded?.length) return undefined;
+  const { facts, found } = await readControl(ctx, options).catch(explainForbidden(ctx));
+  const proof = await prover.conclude();
   const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
   const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
   await saveInventory(kube, input.namespace, label, withValues(before, values));
-  return { changedByRestart };
+  return { ...proof, changedByRestart };
 }

@@ -3,15 +3,15 @@
 // Before: an inventory lists the names of the live server's content, and the unseal key was tested on its
 // store.
 // After: a copy of the store was migrated to Raft. A server with the same image and config was unsealed twice
-// on that copy, and showed the same content as the same copy on file storage. Key holders only have to unseal that
+// on that copy, could open the storage entries, and showed the same content as the same copy on file storage. Key holders only have to unseal that
 // control if the migrated copy differs from the live server. The inventory has digests of the secrets that were read
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
-// digests come from the live server instead, or for a large store from a new control.
+// digests come from a new control instead, or with key holders from the live server (sinceTrial.ts).
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
 import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
 import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
-import { withoutSelfMade } from "../../openbao/inventory/inventory";
+import { countUnreadable, withoutSelfMade } from "../../openbao/inventory/inventory";
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import {
   verifiedByAct,
@@ -27,12 +27,13 @@ import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
-import { isSmall, reusableTrial, setupDigest } from "./reusableTrial";
-import { readSecrets, readSecretsFromControl } from "./sinceTrial";
+import { reusableTrial, setupDigest } from "./reusableTrial";
+import { explainForbidden } from "./entryProof";
+import { examineSinceTrial } from "./sinceTrial";
 import { inventoryLabel, loadLiveInventory, planReading } from "./trialReading";
 import { amount } from "../../text/text";
 import { rollback } from "../../config/commands";
-import type { OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
+import type { EntryProof, OnNode, TestedStore, TrialComparison } from "../../cluster/stepFacts";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import type { TrialTimes } from "../../run/expectedOutage";
 import { NOTE } from "../../run/stepEvents";
@@ -43,8 +44,10 @@ import { storeFacts } from "../../run/storeFacts";
 import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
 import { renderedText, rendersRaft } from "../../server/renderedConfig";
 
-interface TrialFacts extends OnNode, TestedStore, TrialComparison, TrialTimes {
+interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, TrialTimes {
   entries: number;
+  /** How many items were listed, but could not be read. */
+  unreadable: number;
   /** How many mount tables had to be repaired. */
   repaired: number;
   /** True if the migrated copy was compared with the same copy on file storage. */
@@ -90,17 +93,14 @@ export const trial: Step<"trial", Facts<"trial">> = {
     const setup = await setupDigest(ctx);
     const earlier = await reusableTrial(ctx, setup);
     const isRunning = isStarted(await readServerState(ctx));
-    if (earlier === undefined)
+    const since = earlier !== undefined && isRunning ? await examineSinceTrial(ctx, earlier) : {};
+    if (earlier === undefined || since === undefined)
       return { ...(isRunning ? await tryWhileRunning(ctx) : await tryWhileStopped(ctx)), setup };
     ctx.log(
       "skipping the trial migration: the root key, the mounts and the OpenBao version are unchanged since the last trial",
       [],
       NOTE,
     );
-    // A control would cost the key holders an unseal round.
-    const usesControl = isRunning && earlier.opener === undefined && !isSmall(await ctx.journal.entries());
-    const fromControl = usesControl ? await readSecretsFromControl(ctx) : {};
-    if (isRunning && !usesControl) await readSecrets(ctx);
     // The counts are left out, because this step has compared nothing.
     const {
       compared: _c,
@@ -111,7 +111,7 @@ export const trial: Step<"trial", Facts<"trial">> = {
       changedByRestart: _r,
       ...kept
     } = earlier;
-    return { ...kept, ...fromControl, reused: true };
+    return { ...kept, ...since, reused: true };
   },
 
   verify: verifiedByAct,
@@ -128,7 +128,7 @@ async function nameRecordedChanges(ctx: StepContext, { changedByRestart }: Facts
 async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const [{ options, allowed, omitted }, raftConfig] = await Promise.all([
+  const [{ options, prover, allowed, omitted }, raftConfig] = await Promise.all([
     planReading(ctx, before),
     expectedRaftConfig(ctx),
   ]);
@@ -136,13 +136,16 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     ...options,
     raftConfig,
     needsControl: async (copy, unsealMethod) =>
-      unsealMethod !== "people" || differsFromLiveServer(ctx, before, copy, allowed),
-  });
+      (await prover.passes()) &&
+      (unsealMethod !== "people" || differsFromLiveServer(ctx, before, copy, allowed)),
+  }).catch(explainForbidden(ctx));
+  const proof = await prover.conclude();
   const reference = control === undefined ? before : withoutSelfMade(control);
   const damaged = control === undefined ? [] : damagedItems(reference, migrated, allowed, before);
   if (damaged.length > 0) writeNames(ctx, () => differenceNames(reference, migrated, allowed));
   const { equal, newer, excused, byNameOnly, notCompared } = compareInventory(reference, migrated, allowed);
   const counts = {
+    ...proof,
     compared: equal + newer.length + damaged.length,
     lost: damaged.length,
     byNameOnly,
@@ -153,11 +156,13 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   concludeComparison(ctx, counts, { basis: ON_TRIAL_COPY, judge: () => refuseChanged(damaged) });
   const changedByRestart = control && (await warnOfRestart(ctx, before, control, allowed));
   const values = withoutRecentCreationTimes(migrated, facts.frozenAt ?? 0);
-  await saveInventory(kube, input.namespace, label, withValues(before, values));
+  const baseline = withValues(before, values);
+  await saveInventory(kube, input.namespace, label, baseline);
   return {
     ...facts,
     ...counts,
     entries: migrated.entries.length,
+    unreadable: countUnreadable(baseline),
     control: control !== undefined,
     changedByRestart,
     raftConfig: raftConfig?.digest,

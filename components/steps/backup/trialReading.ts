@@ -7,12 +7,16 @@ import { takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { mountsOfCopy } from "../../openbao/passiveEngines";
+import { mountsToUnload } from "../../openbao/storageEntries/cleanNames";
 import { Refused, type StepContext } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import type { TrialOptions } from "../../server/trialRun";
+import { EntryProver } from "./entryProof";
 
 interface Reading {
-  readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read">;
+  readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read" | "open" | "unloaded">;
+  /** Has the result once the test servers have run. */
+  readonly prover: EntryProver;
   /** The differences between a copy and the live server that are no fault. */
   readonly allowed: CompareOptions;
   /** The mounts whose data a copy lacks. */
@@ -32,9 +36,13 @@ export async function planReading(
     readServerState(ctx),
   ]);
   const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
+  const prover = new EntryProver(ctx, mounts.all);
   return {
+    prover,
     options: {
       quiet: mounts.quiet,
+      unloaded: mountsToUnload(mounts.all),
+      open: prover.open,
       node: pod0?.spec?.nodeName,
       read: async (bao) =>
         takeInventory(bao, token, {

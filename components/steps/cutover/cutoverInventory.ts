@@ -4,7 +4,6 @@
 // After: an inventory of its content is stored under the label "cutover". The migrated store is later
 // compared with it.
 import type { AffectedMounts } from "../../openbao/differences/differences";
-import { expectsToReuseTrial } from "../backup/reusableTrial";
 import { inventoryStep } from "../inventorySteps";
 
 declare module "../../cluster/stepFacts" {
@@ -13,4 +12,4 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const cutoverInventory = inventoryStep("inventory-cutover", "cutover", "source", expectsToReuseTrial);
+export const cutoverInventory = inventoryStep("inventory-cutover", "cutover");

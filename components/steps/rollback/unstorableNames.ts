@@ -1,9 +1,9 @@
 // Finds entries in the Raft store whose names file storage cannot store, before a rollback that keeps every write.
-import { createHmac } from "node:crypto";
 import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
 import { listMounts } from "../../openbao/passiveEngines";
 import { storedEntries } from "../../openbao/snapshot/snapshotEntries";
+import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
 import { Refused, type StepContext } from "../../run/step";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { writeNames } from "../namesFile";
@@ -29,8 +29,7 @@ export async function refuseUnstorableNames(
 ): Promise<{ readonly entries: number; readonly bytes: number }> {
   const { keys, bytes } = await storedEntries(raft.bao, raft.token, ctx.input.copyTimeoutSeconds * 1000);
   const hmacKey = await inventoryKey(ctx.kube, ctx.input.namespace);
-  const idOf = (key: string) => createHmac("sha256", hmacKey).update(key).digest("hex").slice(0, 8);
-  const unfit = unfitKeys(keys).map((one) => ({ ...one, id: idOf(one.key) }));
+  const unfit = unfitKeys(keys).map((one) => ({ ...one, id: entryId(hmacKey, one.key) }));
   if (unfit.length === 0) return { entries: keys.length, bytes };
   const names = ctx.input.namesFile === undefined ? [] : await namesOf(ctx, raft, unfit);
   writeNames(ctx, () => names);
@@ -62,11 +61,8 @@ async function namesOf(
     listMounts(raft.bao, raft.token),
     takeInventoryFromPod(ctx, raft.leader, { namesOnly: true }),
   ]);
-  const known = unfit.map(({ id, key, why }) => {
-    const mount = mounts.find(({ storage }) => key.startsWith(`${storage}/`));
-    const name = mount === undefined ? key : mount.path + key.slice(mount.storage.length + 1);
-    return `${id}: ${JSON.stringify(name)} (${why})`;
-  });
+  const nameOf = readableKeys(mounts);
+  const known = unfit.map(({ id, key, why }) => `${id}: ${JSON.stringify(nameOf(key))} (${why})`);
   const isLong = (name: string) => name.split("/").some((part) => Buffer.byteLength(part) > KV2_BYTES);
   const long = entries.filter(({ kind, name }) => kind === "kv2" && isLong(name));
   return [

@@ -26,6 +26,12 @@ export interface ModelContent {
   /** Data of further paths, by method and path. */
   more?: Record<string, object>;
   mountUuid: string;
+  /** False leaves out the mount cloud/, whose type no reader knows. @default true */
+  hasPlugin?: boolean;
+  /** The paths that are listed, but cannot be decrypted. @default none */
+  unreadable?: string[];
+  /** The keys that sys/raw lists, each with whether its entry can be decrypted. @default one that can */
+  raw?: Record<string, boolean>;
   /** Accessors of tokens. */
   tokens: string[];
   /** Leases, each by its path below sys/leases/lookup/. */
@@ -65,8 +71,9 @@ export class ModelOpenBao implements OpenBao {
     this.requests.push(`${method} ${path}`);
     const [coded = "", query = ""] = path.split("?");
     const at = coded.split("/").slice(2).map(decodeURIComponent).join("/");
-    const planted = this.planted.get(at);
+    const planted = this.planted.get(at) ?? (this.content.unreadable?.includes(at) ? 400 : undefined);
     if (planted !== undefined) return Promise.resolve({ status: planted, body: { errors: [] } });
+    if (at.startsWith("sys/raw/")) return Promise.resolve(this.raw(method, at.slice("sys/raw/".length)));
     const data = call.namespace
       ? undefined
       : method === "POST"
@@ -76,6 +83,22 @@ export class ModelOpenBao implements OpenBao {
   }
 
   close(): void {}
+
+  /** Answers as OpenBao 2.4.0 does when it is asked to write an entry with an invalid compression, or to read it. */
+  private raw(method: string, key: string): OpenBaoReply {
+    const { raw = { "core/root-key": true } } = this.content;
+    const failure = (status: number, ...errors: string[]) => ({ status, body: { errors } });
+    if (method === "LIST") return listing(key, Object.keys(raw)) ?? failure(404);
+    if (raw[key] === undefined)
+      return method === "GET" ? failure(404) : failure(400, "invalid compression type");
+    if (raw[key])
+      return method === "GET"
+        ? ok({ value: "" })
+        : failure(400, "the entry uses a different compression scheme");
+    return method === "GET"
+      ? failure(400, "cipher: message authentication failed")
+      : failure(500, "internal error");
+  }
 
   /** As transit does: another ciphertext each time. */
   private computed(at: string, { ciphertext = "" }: { ciphertext?: string }): OpenBaoReply | undefined {
@@ -120,7 +143,7 @@ export class ModelOpenBao implements OpenBao {
         "old/": mount("kv", { version: "1" }),
         "secret/": mount("kv", { version: "2" }),
         "transit/": mount("transit", null),
-        "cloud/": mount("cloud", null),
+        ...(this.content.hasPlugin !== false && { "cloud/": mount("cloud", null) }),
       });
     }
     if (at === "sys/auth" || at === "sys/audit") return ok({});

@@ -74,7 +74,8 @@ export function runJobs(kube: FakeKube, volume: Volume, servers: Servers): void 
       spec,
       status: { phase: "Running", containerStatuses: [{ name: "step", state: { running: {} } }] },
     });
-    if ("TRIAL_ADDRESS" in env) startTestServer(name, env["COPY_OF"] === "snapshot" ? 0 : 1);
+    if ("TRIAL_ADDRESS" in env)
+      startTestServer(name, env["COPY_OF"] === "snapshot" ? 0 : "ONLY_CONTROL" in env ? 3 : 1);
     else
       timers.set(
         name,

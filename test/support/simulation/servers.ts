@@ -30,7 +30,7 @@ export class Servers {
   onChange: () => void = () => undefined;
   private readonly members = new Set(["openbao-0"]);
   private readonly nonVoters = new Set<string>();
-  private readonly content = new ModelOpenBao(modelContent());
+  private readonly content = new ModelOpenBao({ ...modelContent(), hasPlugin: false });
   private leader = "openbao-0";
 
   constructor(private readonly hasAutoUnseal: boolean) {}
@@ -116,7 +116,10 @@ export class Servers {
     if (path === "/v1/sys/step-down") this.stepDown();
     if (path.endsWith("/remove-peer")) this.members.delete((call?.body as { server_id: string }).server_id);
     if (ABOUT_NODE.test(path)) return ofNode();
-    return method === "PUT" ? { status: 204, body: {} } : this.content.request(method, path, call);
+    const isProbe = (call?.body as { compression_type?: string } | undefined)?.compression_type !== undefined;
+    return method === "PUT" && !isProbe
+      ? { status: 204, body: {} }
+      : this.content.request(method, path, call);
   }
 
   private node(pod: string, server: Server | undefined): FakeOpenBao {

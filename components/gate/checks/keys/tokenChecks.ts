@@ -1,6 +1,7 @@
 import { isEntryOf } from "../../../cluster/journal";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { SNAPSHOT } from "../../../openbao/hardenNeeds";
+import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
 import { valueOr } from "../../read/observed";
 import { SEAL_PATH, SHARES_PATH, TOKEN_PATHS } from "../../read/server/readOpenBao";
 import type { ClusterState } from "../../read/clusterState";
@@ -224,10 +225,12 @@ function findMissingCapabilities(
     ...(backup?.snapshotFile !== undefined && { [SNAPSHOT.path]: SNAPSHOT.capabilities }),
   };
   return Object.entries(paths).flatMap(([path, wanted]) => {
-    if (path === SEAL_PATH && !runsTrial) return [];
+    if ([SEAL_PATH, RAW_STORAGE.path].includes(path) && !runsTrial) return [];
     const has = Object.hasOwn(granted, path) ? granted[path]! : [];
     const enough = has.includes("root") || wanted.every((one) => has.includes(one));
-    return enough ? [] : [`${path} needs ${wanted.join("+")}, has ${has.join("+") || "nothing"}`];
+    const effect =
+      path === RAW_STORAGE.path ? ", so it is not proven that every storage entry opens on Raft" : "";
+    return enough ? [] : [`${path} needs ${wanted.join("+")}, has ${has.join("+") || "nothing"}${effect}`];
   });
 }
 

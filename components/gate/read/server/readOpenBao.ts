@@ -11,6 +11,7 @@ import { hasStandbyReads } from "../../../openbao/config/standbyReads";
 import { VOTE_PATHS } from "../../../openbao/raftVotes";
 import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces";
 import { mountsOfCopy } from "../../../openbao/passiveEngines";
+import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
 import { booleanAt, numberAt, textsAt } from "../../../cluster/fields";
 import { known, notKnown, observe, valueOr, type Observed } from "../observed";
 import type { Credential } from "../../../openbao/keys/concealed";
@@ -69,6 +70,7 @@ export const TOKEN_PATHS: Readonly<Record<string, readonly string[]>> = {
   "sys/storage/raft/configuration": ["read"],
   "sys/step-down": ["update", "sudo"],
   [SEAL_PATH]: ["update", "sudo"],
+  [RAW_STORAGE.path]: RAW_STORAGE.capabilities,
 };
 
 /**

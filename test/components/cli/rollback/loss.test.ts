@@ -36,7 +36,7 @@ describe("what a rollback that discards the writes would lose", () => {
 
   it("warns of broken logins at a database although no item differs", () => {
     const [atStop, onRaft] = [inventory({}), inventory({}, { counts: { leases: { "db/": 1 } } })];
-    const mounts = [{ path: "db/", type: "database", storage: "", isQuiet: false }];
+    const mounts = [{ path: "db/", namespace: "", type: "database", storage: "", isQuiet: false }];
     const text = describeLoss(computeLoss(atStop, onRaft), atStop, onRaft, mounts).join(" ");
     assert.match(
       text.replace(/\s+/g, " "),

@@ -21,6 +21,8 @@ import { prints } from "../../../support/printed";
 import { carry } from "../../../../components/steps/cutover/carry";
 import { runPhases } from "../../../../components/steps/runStep";
 import { trialJobs } from "../../../support/fakes/trialJobs";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy";
 import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";
@@ -28,15 +30,19 @@ const NS = "/api/v1/namespaces/openbao";
 const inMemory = (job: V1Job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"');
 
 /** A server whose content is listed, and Jobs whose copies have the content of `raft` or `file`. */
-async function listed() {
+async function listed({ hasPlugin = true } = {}) {
   const fixture = await new StepFixture("trial").rendered("file").provenKey();
   await fixture.done("file-copy", { entries: 10, bytes: 1000 });
   const { kube, said } = fixture;
-  const [live, raft, file] = [modelContent(), modelContent(), modelContent()];
+  const content = (): ModelContent => ({ ...modelContent(), hasPlugin });
+  const [live, raft, file] = [content(), content(), content()];
+  const plugins: ModelContent = { ...content(), raw: {} };
   const hmacKey = await inventoryKey(kube, "openbao");
   const before = await takeInventory(new ModelOpenBao(live), "token", { hmacKey, namesOnly: true });
   await saveInventory(kube, "openbao", "backup", before);
-  const { jobs, ends, copy } = trialJobs(fixture, (_job, start) => (start === 3 ? file : raft));
+  const { jobs, ends, copy } = trialJobs(fixture, (_job, start) =>
+    start === 4 ? plugins : start === 3 ? file : raft,
+  );
   const run = async (input: Partial<StepContext["input"]> = {}) => {
     const context: StepContext = {
       ...fixture.with(input),
@@ -44,7 +50,7 @@ async function listed() {
     };
     return trial.verify(context, await trial.act(context));
   };
-  return { fixture, kube, live, raft, file, before, jobs, said, ends, run };
+  return { fixture, kube, live, raft, file, plugins, before, jobs, said, ends, run };
 }
 
 describe("what differs on the trial's copy (F23)", () => {
@@ -146,46 +152,121 @@ describe("what differs on the trial's copy (F23)", () => {
   });
 });
 
-describe("the trial of stage cutover", () => {
-  it("is not repeated after stage backup, and the secrets are read from the live server", async () => {
-    const { fixture, kube, live, before, jobs, ends, run } = await listed();
-    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
-    await fixture.done("key-proof", proof);
-    ends.log = () =>
-      '@start 1\n@open 1\n@start 2\n@open 2\n@facts {"mounts":"m"}\n@start 3\n@result 0 {"mounts":"m"}';
-    await fixture.done("trial", await run());
-    await saveInventory(kube, "openbao", "cutover", before);
-    await fixture.done("inventory-cutover", { entries: before.entries.length });
-    await fixture.done("key-proof-cutover", { ...proof, mounts: "m" });
-    live.kv1["top"] = { n: "written after stage backup" };
-    const { reused, compared } = await run({ step: "trial-cutover" });
-    assert.deepEqual([jobs.length, reused, compared], [1, true, undefined]);
-    const hmacKey = await inventoryKey(kube, "openbao");
-    const whole = await takeInventory(new ModelOpenBao(live), "token", { hmacKey });
-    assert.equal((await loadInventory(kube, "openbao", "cutover"))?.digest, whole.digest);
+describe("a storage entry that does not open on the trial's copy (F119)", () => {
+  const RENAMED = { "core/root-key": true, "logical/uuid-1/a/b": false };
+
+  it("stops the run without its name, names it in the file, and can be accepted", async () => {
+    const { raft, said, run } = await listed();
+    raft.raw = RENAMED;
+    const namesFile = join(tempFolder("names"), "names");
+    await refuses(run({ namesFile }), "F119", /would lose 1 storage entry.*inventory\.accepted\[0\]/s);
+    const [, id = ""] = /^does not open (\w{8}): "\w+\/a\/b"\n$/.exec(readFileSync(namesFile, "utf8")) ?? [];
+    await assert.rejects(run(), prints(new RegExp(`^(?!.*uuid-1).*namesFile.*${id}`, "s")));
+    assert.doesNotMatch(said.join(), /0 lost/);
+    const { opened, givenUp } = await run({ accepted: [id] });
+    assert.deepEqual([opened, givenUp], [1, 1]);
+    assert.match(said.at(-1)!, /0 lost, apart from 1 storage entry whose loss you have accepted\.$/);
   });
 
-  for (const [what, entries, bytes] of [
-    ["entries", 10_001, 1],
-    ["bytes", 1, 33 * 1024 ** 2],
-  ] as const)
-    it(`reads a store with many ${what} from a control, and not from the live server`, async () => {
-      const { fixture, kube, raft: firstStart, before, jobs, ends, run } = await listed();
-      const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
-      await fixture.done("key-proof", proof);
-      await fixture.done("trial", { ...(await run()), mounts: "m" });
-      await saveInventory(kube, "openbao", "cutover", before);
-      await fixture.done("file-copy", { bytes });
-      await fixture.done("inventory-cutover", { entries });
-      await fixture.done("key-proof-cutover", { ...proof, mounts: "m" });
-      ends.log = () => "@facts {}\n@start 3\n@result 0 {}";
-      firstStart.kv1["top"] = { n: "written after stage backup" };
-      assert.equal((await run({ step: "trial-cutover" })).reused, true);
-      assert.match(JSON.stringify(jobs[1]?.spec?.template.spec), /"ONLY_CONTROL","value":"yes"/);
-      const hmacKey = await inventoryKey(kube, "openbao");
-      const whole = await takeInventory(new ModelOpenBao(firstStart), "token", { hmacKey });
-      assert.equal((await loadInventory(kube, "openbao", "cutover"))?.digest, whole.digest);
-    });
+  it("is accepted together with many others by one id, which covers no further entry", async () => {
+    const { raft, run } = await listed();
+    raft.raw = {
+      ...RENAMED,
+      ...Object.fromEntries([..."0123456789"].map((n) => [`sys/policy/${n}`, false])),
+    };
+    const commands = commandsOf(remedyOf(await run().catch((error: unknown) => error)));
+    const accepted = Object.values((commands.at(-1) as { values: object }).values) as string[];
+    assert.equal(accepted.length, 1);
+    assert.equal((await run({ accepted })).givenUp, 11);
+    raft.raw["sys/policy/new"] = false;
+    await refuses(run({ accepted }), "F119", /would lose 12 storage entries/);
+  });
+
+  it("is looked for in the entries of a plugin, on a further test server", async () => {
+    const { plugins, run } = await listed();
+    plugins.raw = { "logical/uuid-1/a/b": false };
+    await refuses(run(), "F119", /would lose 1 storage entry/);
+  });
+
+  it("is not proven, and never counted as 0 lost, with a token that may not open it", async () => {
+    const { fixture, live, said } = await listed();
+    const { copy } = trialJobs(fixture, modelContent);
+    const bao = intercepted(
+      { bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)) },
+      ({ path }) => (path.startsWith("/v1/sys/raw/core/root-key") ? { status: 403, body: {} } : undefined),
+    );
+    await refuses(trial.act({ ...fixture.context, bao }), "F27", /not proven that every storage entry opens/);
+    assert.doesNotMatch(said.join(), /lost/);
+  });
+});
+
+describe("the trial of stage cutover", () => {
+  /** Runs the trial of stage backup, and the steps of stage cutover that come before its trial. */
+  async function afterTrial(
+    input: Partial<StepContext["input"]> = {},
+    changed: object = {},
+    hasPlugin = false,
+  ) {
+    const found = await listed({ hasPlugin });
+    const { fixture, kube, before, run } = found;
+    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+    await fixture.done("key-proof", proof);
+    await fixture.done("trial", { ...(await run(input)), mounts: "m", ...changed });
+    await saveInventory(kube, "openbao", "cutover", before);
+    await fixture.done("key-proof-cutover", { ...proof, mounts: "m", opener: input.unseal });
+    const digestOf = async (content: ModelContent) =>
+      (
+        await takeInventory(new ModelOpenBao(content), "token", {
+          hmacKey: await inventoryKey(kube, "openbao"),
+        })
+      ).digest;
+    const saved = async () => (await loadInventory(kube, "openbao", "cutover"))?.digest;
+    return { ...found, digestOf, saved, again: () => run({ ...input, step: "trial-cutover" }) };
+  }
+
+  it("reads the secrets from a new control, and not from the live server", async () => {
+    const { file, jobs, digestOf, saved, again } = await afterTrial();
+    file.kv1["top"] = { n: "written after stage backup" };
+    const { reused, compared } = await again();
+    assert.deepEqual([reused, compared], [true, undefined]);
+    assert.match(JSON.stringify(jobs[1]?.spec?.template.spec), /"ONLY_CONTROL","value":"yes"/);
+    assert.equal(await saved(), await digestOf(file));
+  });
+
+  it("finds an entry that does not open, and that was written after stage backup (F119)", async () => {
+    const { file, again } = await afterTrial();
+    file.raw = { "core/root-key": true, "sys/policy/a/b": false };
+    await refuses(again(), "F119", /would lose 1 storage entry/);
+  });
+
+  it("is repeated for a store with a plugin, whose entries a control cannot open", async () => {
+    const { plugins, again } = await afterTrial({}, {}, true);
+    plugins.raw = { "logical/uuid-1/a/b": false };
+    await refuses(again(), "F119", /would lose 1 storage entry/);
+  });
+
+  const PEOPLE = { unseal: "people" } as const;
+
+  it("spares key holders another test server, and reads the secrets from the live server", async () => {
+    const { live, jobs, digestOf, saved, again } = await afterTrial(PEOPLE);
+    live.kv1["top"] = { n: "written after stage backup" };
+    const { reused, opened } = await again();
+    assert.deepEqual([jobs.length, reused, opened], [1, true, 1]);
+    assert.equal(await saved(), await digestOf(live));
+  });
+
+  it("is repeated with key holders if the live server lists a new secret that it cannot read (F119)", async () => {
+    const { live, raft, again } = await afterTrial(PEOPLE);
+    Object.assign(live, { kv1: { ...live.kv1, "a/b": {} }, unreadable: ["old/a/b"] });
+    raft.raw = { "core/root-key": true, "logical/uuid-1/a/b": false };
+    await refuses(again(), "F119", /would lose 1 storage entry/);
+  });
+
+  it("is repeated with key holders if an earlier release ran it, which opened no entry", async () => {
+    const { jobs, again } = await afterTrial(PEOPLE, { opened: undefined });
+    const { reused, opened } = await again();
+    assert.deepEqual([jobs.length, reused, opened], [2, undefined, 1]);
+  });
 });
 
 describe("a trial under a memory limit (F59)", () => {

@@ -106,7 +106,7 @@ describe("a snapshot is refused with nothing written", () => {
 });
 
 describe("the drill with another image (F71)", () => {
-  const mount = (path: string, type: string) => ({ path, type, storage: "", isQuiet: true });
+  const mount = (path: string, type: string) => ({ path, namespace: "", type, storage: "", isQuiet: true });
   const MOUNTS = [mount("shop/", "kv"), mount("team a/auth/people/", "ldap")];
   const server = (deadPath: string) => ({
     where: "the copy",

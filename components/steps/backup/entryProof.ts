@@ -1,0 +1,117 @@
+// Has the trial's test servers open the storage entries, and decides whether the migration may go on.
+import type { EntryProof } from "../../cluster/stepFacts";
+import { docsPath, setConfig } from "../../config/commands";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { windowFor } from "../../openbao/inventory/readWindow";
+import { issuerKeys } from "../../openbao/issuer";
+import type { Credential } from "../../openbao/keys/concealed";
+import { supplyToken } from "../../openbao/keys/tokenProblem";
+import type { OpenBao } from "../../openbao/openBaoClient";
+import { UnexpectedReply } from "../../openbao/openBaoStatus";
+import type { Mount } from "../../openbao/passiveEngines";
+import { cleanFolders } from "../../openbao/storageEntries/cleanNames";
+import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
+import { openEntries } from "../../openbao/storageEntries/openEntries";
+import { entryProofSentence } from "../../run/comparisonLine";
+import { logProgress, Refused, type StepContext } from "../../run/step";
+import { amount } from "../../text/text";
+import { writeNames } from "../namesFile";
+
+/** If more entries fail, one id stands for all of them. */
+const MOST_SHOWN_IDS = 10;
+const PROGRESS_STEP = 1000;
+
+/** Collects the results of all test servers of one trial. */
+export class EntryProver {
+  private opened = 0;
+  private readonly unopened = new Set<string>();
+
+  constructor(
+    private readonly ctx: StepContext,
+    private readonly mounts: readonly Mount[],
+  ) {}
+
+  /** @param only the mounts whose entries this server has. @default it has the isolated copy, and begins the proof */
+  readonly open = async (bao: OpenBao, token: Credential, only?: readonly Mount[]): Promise<void> => {
+    const { ctx, mounts } = this;
+    const { opened, unopened } = await openEntries(bao, token, {
+      ...(only && { folders: only.map(({ storage }) => `${storage}/`) }),
+      isLeftOut: cleanFolders(mounts),
+      window: await windowFor(ctx.kube, ctx.input.namespace, bao.where),
+      progress(count) {
+        if (count % PROGRESS_STEP === 0) logProgress(ctx, `${count} storage entries opened`);
+      },
+    });
+    // A Job that is repeated has a new copy.
+    if (only === undefined) this.unopened.clear();
+    this.opened = opened + (only === undefined ? 0 : this.opened);
+    const isIssuer = issuerKeys(mounts);
+    for (const key of unopened) if (!isIssuer(key)) this.unopened.add(key);
+  };
+
+  /** Returns true if every entry that does not open is one whose loss the user has accepted. */
+  async passes(): Promise<boolean> {
+    return (await this.unacceptedIds()).length === 0;
+  }
+
+  /**
+   * Logs the result, and returns it for the journal.
+   * @throws Refused if an entry would be lost
+   */
+  async conclude(): Promise<EntryProof> {
+    const ids = await this.unacceptedIds();
+    if (ids.length > 0) throw await this.refusal(ids);
+    const proof = { opened: this.opened, givenUp: this.unopened.size };
+    this.ctx.log(`${entryProofSentence(proof)}.`);
+    return proof;
+  }
+
+  private async unacceptedIds(): Promise<string[]> {
+    const { kube, input } = this.ctx;
+    const hmacKey = await inventoryKey(kube, input.namespace);
+    const accepted = new Set(input.accepted);
+    const keys = [...this.unopened].filter((key) => !accepted.has(entryId(hmacKey, key))).sort();
+    const ofAll = entryId(hmacKey, keys.join("\n"));
+    if (accepted.has(ofAll)) return [];
+    return keys.length > MOST_SHOWN_IDS ? [ofAll] : keys.map((key) => entryId(hmacKey, key));
+  }
+
+  private async refusal(ids: readonly string[]): Promise<Refused> {
+    const { ctx, unopened } = this;
+    const { namespace, namesFile, accepted = [] } = ctx.input;
+    const [hmacKey, nameOf] = [await inventoryKey(ctx.kube, namespace), readableKeys(this.mounts)];
+    writeNames(ctx, () =>
+      [...unopened].map((key) => `does not open ${entryId(hmacKey, key)}: ${JSON.stringify(nameOf(key))}`),
+    );
+    const [them, ofThem] = unopened.size === 1 ? ["it", "its name"] : ["them", "their names"];
+    return new Refused(
+      `the migration would lose ${amount(unopened.size, "storage entry")}, because OpenBao could not read ${them} on Raft. ` +
+        "Such an entry is damaged, or its name has an extra slash, as in a//b. File storage ignores that slash, and the copy to Raft drops it. The server keeps running, and nothing was migrated",
+      "F119",
+      [
+        ...(namesFile === undefined
+          ? [
+              `Names may be confidential, so they are not shown. To have the next run write ${ofThem} to a file:`,
+              setConfig({ "inventory.namesFile": "names.txt" }),
+            ]
+          : [`The file "${namesFile}" has ${ofThem}, without the extra slash.`]),
+        `Store ${them} under a name without that slash, as ${docsPath("troubleshooting.md#an-entry-does-not-open")} describes. Or accept that you lose ${them}:`,
+        setConfig(
+          Object.fromEntries(ids.map((id, at) => [`inventory.accepted[${accepted.length + at}]`, id])),
+        ),
+      ],
+    ).withFacts({ unopened: unopened.size });
+  }
+}
+
+/** A `catch` handler for a trial. It explains a request that the token may not send to a test server, and rethrows. */
+export function explainForbidden({ input }: StepContext): (error: unknown) => never {
+  return (error) => {
+    if (!(error instanceof UnexpectedReply && error.status === 403)) throw error;
+    throw new Refused(
+      `it is not proven that every storage entry opens on Raft, because the token lacks a permission on the test server (${error.message}). The server keeps running, and nothing was migrated`,
+      "F27",
+      supplyToken(input),
+    );
+  };
+}
