@@ -3,7 +3,7 @@
 // File storage cleans a key before it makes a file name of it, so `bao operator migrate` copies the entry "a//b" as "a/b".
 // The bytes are equal, but the server asks for "a//b", and Raft no longer finds it. OpenBao's barrier binds each ciphertext
 // to its original key, so exactly these entries fail to decrypt under the name that a listing shows.
-import { textsAt } from "../../cluster/fields";
+import { at, textsAt } from "../../cluster/fields";
 import { ReadWindow } from "../inventory/readWindow";
 import { TaskStack } from "../inventory/taskStack";
 import type { Credential } from "../keys/concealed";
@@ -90,9 +90,11 @@ class RawProbe {
 
   async list(folder: string): Promise<readonly string[]> {
     const reply = await this.send("LIST", folder);
+    const keys = at(reply.body, "data", "keys");
+    if (reply.status === 200 && Array.isArray(keys)) return keys.map(String);
     // No store is empty. A server without the raw endpoint would otherwise pass the proof.
-    if (reply.status !== 200 && (reply.status !== 404 || folder === "")) throw this.unexpected(reply);
-    return textsAt(reply.body, "data", "keys");
+    if (reply.status === 404 && folder !== "") return [];
+    throw this.unexpected(reply);
   }
 
   /** "exempt" is an entry that the barrier does not bind to a name, or that the test server has just deleted. */

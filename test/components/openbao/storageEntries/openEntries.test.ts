@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { openEntries } from "../../../../components/openbao/storageEntries/openEntries";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao";
+
+const ALL = { isLeftOut: () => false };
+const serverWith = (raw: Record<string, boolean>) => new ModelOpenBao({ ...modelContent(), raw });
+
+describe("openEntries", () => {
+  it("reaches the last entry of a large folder", async () => {
+    const keys = Array.from({ length: 6000 }, (_, n) => `logical/kv/${n}`);
+    const server = serverWith({
+      ...Object.fromEntries(keys.map((key) => [key, true])),
+      "logical/kv/z": false,
+    });
+    assert.deepEqual(await openEntries(server, "token", ALL), { opened: 6000, unopened: ["logical/kv/z"] });
+  });
+
+  it("does not pass an entry that is listed, but not found under the listed name", async () => {
+    const server = serverWith({ "core/a": true, "logical/kv/b": true });
+    const bao = intercepted({ bao: () => server }, ({ method, path }) =>
+      method === "PUT" && path.endsWith("/b")
+        ? { status: 400, body: { errors: ["invalid compression type"] } }
+        : undefined,
+    )("copy");
+    assert.deepEqual((await openEntries(bao, "token", ALL)).unopened, ["logical/kv/b"]);
+  });
+
+  for (const path of ["sys/raw/", "sys/raw/logical/", "sys/raw/logical/secret-name"])
+    it(`fails without quoting a name if ${path} answers with a server error`, async () => {
+      const server = serverWith({ "logical/secret-name": true });
+      server.planted.set(path, 500);
+      await assert.rejects(openEntries(server, "token", ALL), {
+        message: "model: sys/raw answered HTTP 500",
+      });
+    });
+});
