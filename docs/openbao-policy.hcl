@@ -52,7 +52,27 @@ path "sys/generate-root-token/*" {
   capabilities = ["read", "update", "delete"]
 }
 
-# The next two are used on the copy that the trial opens, never on the real server.
+# No copy can keep the issuer of identity tokens, so the cutover and a rollback write it again. These rules cover the root
+# namespace and three levels of child namespaces. "version" keeps a KV secret that happens to have such a path readable.
+path "identity/oidc/config" {
+  capabilities = ["read", "update"]
+  allowed_parameters = { issuer = [] }
+}
+path "+/identity/oidc/config" {
+  capabilities = ["read", "update"]
+  allowed_parameters = { issuer = [], version = [] }
+}
+path "+/+/identity/oidc/config" {
+  capabilities = ["read", "update"]
+  allowed_parameters = { issuer = [], version = [] }
+}
+path "+/+/+/identity/oidc/config" {
+  capabilities = ["read", "update"]
+  allowed_parameters = { issuer = [], version = [] }
+}
+
+# The next two are used on the copy that the trial opens, never on the real server. Without the second, the trial cannot
+# prove that every storage entry opens on Raft.
 path "sys/seal" {
   capabilities = ["update", "sudo"]
 }

@@ -74,6 +74,8 @@ export type OnNode = { node: string };
 export type Generation = { generation: number };
 export type Values = { rendered: Storage; replicas: number; flipped: boolean };
 export type Inventory = { entries: number; clusterId: string; version: string };
+/** A digest of the files in which the file storage keeps the issuers of identity tokens. It is empty if there are none. */
+export type IssuerFiles = { issuerFiles: string };
 export type Manifest = { entries: number; manifest: string };
 /** A file on the machine that ran the step. `file` is the path as the user gave it. */
 export type LocalBackupFile = { file: string; sha256: string; bytes: number };

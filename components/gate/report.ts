@@ -133,7 +133,7 @@ function headLines(report: GateReport, more = ""): string[] {
       : status.clients.served === false || status.diagnosis.warning !== undefined
         ? outage
         : [];
-  return [targetLine(status), ...server, ...verdict];
+  return [targetLine(status), ...server, ...adviceLines(status.missingIssuer, place), ...verdict];
 }
 
 /** Returns the last lines of the report, which give the command to run next. */

@@ -2,7 +2,7 @@
 # Sets or removes the files that keep a server from starting on the wrong store on the volume of openbao-0
 # (see guardFiles.sh). A server that is already running ignores both files.
 #   GUARD=raft  Sets the guard, so that no server starts on Raft until carry.sh has put the real store there.
-#   GUARD=file  Sets the fence file, so that no server starts on the file storage.
+#   GUARD=file  Sets the fence file, so that no server starts on the file storage. The result shows whether its issuers have changed.
 #   GUARD=none  Removes both.
 # Marker files in $KEEP: it writes and removes guard and lock (guardFiles.sh), and reads carried (carry.sh). It also
 # removes the copies that a killed fileCopy.sh or trial.sh has left.
@@ -14,7 +14,7 @@ EXIT_FOREIGN_RAFT_STORE=20
 EXIT_NO_KEYRING=22
 EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp date df mkdir mv rm stat sync tr
+require_tools "$EXIT_MISSING_TOOL" awk cat cmp cp cut date df mkdir mv rm sha256sum sort stat sync tr
 # shellcheck source=guardFiles.sh
 . /job/guardFiles.sh
 
@@ -35,7 +35,10 @@ case $GUARD in
     # The server never syncs its entries. Whatever is synced now is safe, and does not prolong the outage.
     flush_volume
     ;;
-  file) set_fence ;;
+  file)
+    set_fence
+    finish "$EXIT_OK" "{\"guard\":\"file\",\"issuerFiles\":\"$(hash_issuer_files)\"}"
+    ;;
   none)
     remove_partial_copies || true
     remove_blocker guard "$DATA/vault.db"

@@ -76,4 +76,4 @@ if [ "$offset" -eq 0 ] && [ ! -f "$KEEP/fresh" ]; then
 fi
 # A later step uses this digest to detect whether a mount was changed since the trial migration.
 mounts=$(hash_mount_tables "$DATA" 2> /dev/null | sha256sum | cut -d' ' -f1)
-finish "$EXIT_OK" "{\"largest\":$bytes,\"mounts\":\"$mounts\",\"total\":${#text},\"digest\":\"$digest\",\"slice\":\"$slice\"}"
+finish "$EXIT_OK" "{\"largest\":$bytes,\"mounts\":\"$mounts\",\"issuerFiles\":\"$(hash_issuer_files)\",\"total\":${#text},\"digest\":\"$digest\",\"slice\":\"$slice\"}"

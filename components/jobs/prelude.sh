@@ -91,6 +91,15 @@ list_top_folders() {
   done
 }
 
+# Prints one SHA-256 over the files in which the file storage keeps the issuers of identity tokens, or nothing if it has none.
+hash_issuer_files() (
+  cd "$DATA" || exit
+  sums=$(for file in logical/*/oidc_tokens/_config namespaces/*/logical/*/oidc_tokens/_config; do
+    [ ! -f "$file" ] || sha256sum "$file"
+  done 2> /dev/null | sort)
+  [ -z "$sums" ] || printf '%s' "$sums" | sha256sum | cut -d' ' -f1
+)
+
 # Prints the output of sha256sum, from the given files or standard input, with unescaped paths. GNU sha256sum
 # escapes backslashes and carriage returns in a path, and begins that line with a backslash. BusyBox does
 # neither.

@@ -81,6 +81,8 @@ build_isolated_view "$COPY"
 serve_control() {
   interruptible cp -RL "$VIEW" "$WORK/file" 2> "$WORK/control.log" ||
     finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/control.log")\"}"
+  # After the cutover, the copy has the fence file.
+  rm -f "$WORK/file/core/_migration"
   # All work on the data volume ends here, because the program may delete the Job at any moment from now on.
   rm -rf "$KEEP/trial"
   echo "@facts $1"

@@ -9,10 +9,10 @@ import type { PlanStage } from "./stepRecord";
 import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
 
 /**
- * Matches the ids of the steps that compare OpenBao's content. Step stop is included because it repeats the
+ * Matches the ids of the steps that compare OpenBao's content, or a part of it. Step stop is included because it repeats the
  * trial migration if an earlier run did it.
  */
-const COMPARING = /compare|^trial|^stop$|^rollback-trial$|^snapshot-/;
+const COMPARING = /compare|-issuer$|^trial|^stop$|^rollback-trial$|^snapshot-/;
 
 /** Matches the ids of the steps besides step stop that prove a server's next pod. */
 const PROVING = /^(?:pause|roll|failover-drill|seal-migration|restart-.*|rollback-(?:begin|stop))$/;

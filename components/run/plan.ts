@@ -152,6 +152,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
       { ...IF_KEYS_IN_GIT, input: ({ git }) => ({ git }) }],
     ["unseal-0",             "unseal",            "keys", STOPPED,  "I2 I3 I15 F24", OUTAGE],
     ["fence-file-storage",   "fenceFileStorage",  "",     STOPPED,  "I1 F68"],
+    ["restore-issuer",       "restoreIssuer",     "keys", FILES,    "F120"],
     ["compare-cutover",      "compareCutover",    "keys", SAME,     "F23 F68"],
     ["inventory-restored",   "restoredInventory", "keys", FROM_FILE,  "F23"],
     ["reseed-jobs",          "reseedJobs",        "",     RESEED,   "I48"],
@@ -220,6 +221,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["rollback-init",        "rollbackInit",      "keys", EMPTY,    "F26 F67", TO_FILES],
     ["rollback-values",      "rollbackValues",    "",     EVERY,    "I1 I35 F40 F54", { ...TO_FILES, ...OUTAGE }],
     ["rollback-unseal",      "rollbackUnseal",    "keys", EVERY,    "I2 F24 I28", { ...TO_FILES, ...OUTAGE }],
+    ["rollback-issuer",      "restoreIssuer",     "keys", FILES,    "F120", TO_FILES],
     ["rollback-compare",     "rollbackCompare",   "keys", EVERY,    "F23 F67", TO_FILES],
     // This step records the end of the rollback in the journal. The steps after it only prepare another
     // migration, or wait for Git.

@@ -1,11 +1,15 @@
 // What each step does, in the words that the screen shows. The journal, --json and --verbose use the step's id.
 import type { StepRegistry } from "../cluster/stepFacts";
 
-type PlannedStep = Exclude<keyof StepRegistry, `passed-${string}` | `${string}-command` | "key-test">;
+type PlannedStep = Exclude<
+  keyof StepRegistry,
+  `passed-${string}` | `${string}-${"command" | "record"}` | "key-test"
+>;
 
 const LISTING = "Listing the content";
 const COMPARING = "Comparing the content";
 const SAVING_KEYS = "Committing the encrypted keys to Git";
+const CHECKING_ISSUER = "Checking the identity token issuer";
 const CHECKING_RESEED = "Checking what your Jobs can rebuild";
 
 /** An `N` at the end of an id, and as a word of its title, stands for a follower's ordinal. */
@@ -36,6 +40,7 @@ const TITLES: Readonly<Record<PlannedStep, string>> = {
   "git-keys": SAVING_KEYS,
   "unseal-0": "Unsealing the server",
   "fence-file-storage": "Locking the old file storage",
+  "restore-issuer": CHECKING_ISSUER,
   "compare-cutover": COMPARING,
   "inventory-restored": LISTING,
   "reseed-jobs": "Running your Jobs to fill the store",
@@ -79,6 +84,7 @@ const TITLES: Readonly<Record<PlannedStep, string>> = {
   "rollback-init": "Putting the old keys into the Secret",
   "rollback-values": "Applying the old Helm values",
   "rollback-unseal": "Starting and unsealing the server",
+  "rollback-issuer": CHECKING_ISSUER,
   "rollback-compare": COMPARING,
   "rollback-resume": "Resuming what the cutover paused",
   "rollback-set-aside-N": "Moving the data of follower N aside",

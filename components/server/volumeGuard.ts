@@ -9,9 +9,11 @@ import type { ServerState } from "./serverState";
  * Blocks servers from starting on one of the two stores (file storage or Raft) on the volume of openbao-0, or
  * unblocks both. Without this guard, a restart with the wrong Helm values would serve a store that is empty
  * or out of date.
+ * @returns for the guard "file", the digest of the files that have the issuers of identity tokens, or "" if there are none
  */
-export async function setGuard(ctx: StepContext, guard: Guard, node: string | undefined): Promise<void> {
-  throwUnlessSucceeded(await runJob(ctx, guardJob(ctx.input, guard, node)), {
+export async function setGuard(ctx: StepContext, guard: Guard, node: string | undefined): Promise<string> {
+  const result = await runJob(ctx, guardJob(ctx.input, guard, node));
+  throwUnlessSucceeded(result, {
     20: [
       "next to the file storage, the volume contains a Raft store that this program did not create, and that is initialised or in use. Check what that store contains, and then move vault.db and the folder raft elsewhere",
       "F19",
@@ -20,6 +22,7 @@ export async function setGuard(ctx: StepContext, guard: Guard, node: string | un
     24: VOLUME_FULL,
     29: MISSING_TOOL,
   });
+  return String(result.facts["issuerFiles"] ?? "");
 }
 
 /**

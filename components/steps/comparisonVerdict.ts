@@ -7,7 +7,7 @@ import { isEntryOf } from "../cluster/journal";
 import { phaseOf } from "../run/phase";
 import type { Facts, NotCompared } from "../cluster/stepFacts";
 import { amount } from "../text/text";
-import { docsPath, bao as baoCommand, setConfig } from "../config/commands";
+import { docsPath, bao as baoCommand, setConfig, type Command } from "../config/commands";
 import {
   compareInventory,
   differenceNames,
@@ -38,6 +38,12 @@ export async function toleratesClients({ input, journal }: StepContext): Promise
   // The pod that has verified the copy may be gone before a run reads its result.
   const isUnread = phaseOf(entries).copiesInPod && entries.some(isEntryOf("carry", "found"));
   return isUnread || entries.some(isEntryOf("carry", "done"));
+}
+
+/** Returns the command that adds these ids to `inventory.accepted`. */
+export function acceptIds({ input }: Pick<StepContext, "input">, ids: readonly string[]): Command {
+  const firstFree = input.accepted?.length ?? 0;
+  return setConfig(Object.fromEntries(ids.map((id, at) => [`inventory.accepted[${firstFree + at}]`, id])));
 }
 
 export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
@@ -86,7 +92,6 @@ function assertExplained({ input }: StepContext, { lost, regressed }: Comparison
   if (causes.size === 0) return;
   const shown = [...causes].slice(0, SHOWN);
   const rest = causes.size > SHOWN ? `; and ${causes.size - SHOWN} more` : "";
-  const firstFree = input.accepted?.length ?? 0;
   throw new Refused(
     `the running server differs from the inventory in a way that ordinary client activity does not explain: ${shown.map(([id, why]) => `${why} (id ${id})`).join("; ")}${rest}. This step has changed nothing, and ${stillIntact}`,
     "F23",
@@ -98,7 +103,10 @@ function assertExplained({ input }: StepContext, { lost, regressed }: Comparison
           ]
         : [`The names are in "${input.namesFile}".`]),
       "If you know that somebody made these changes on purpose, accept them:",
-      setConfig(Object.fromEntries(shown.map(([id], at) => [`inventory.accepted[${firstFree + at}]`, id]))),
+      acceptIds(
+        { input },
+        shown.map(([id]) => id),
+      ),
       `Otherwise do not go on, and read ${docsPath("troubleshooting.md#the-content-differs")}.`,
     ],
   );

@@ -479,6 +479,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A storage entry would not open on Raft. It is damaged, or its name has an extra slash, which file storage ignores and the copy to Raft drops.",
     "Store the entry under a name without that slash, or accept its loss: docs/troubleshooting.md#an-entry-does-not-open.",
   ],
+  F120: [
+    "The issuer of identity tokens is not the one that the old server had, because no copy between file storage and Raft can keep that setting.",
+    "Continue the run, or write the issuer with the command that `status` shows: docs/concepts.md#the-issuer-of-identity-tokens.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

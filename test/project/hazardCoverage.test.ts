@@ -8,7 +8,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 
 /** The highest number of each kind of code. Codes are never removed, so the numbers have no gaps. */
-const LAST = { I: 53, F: 119, H: 7 } as const;
+const LAST = { I: 53, F: 120, H: 7 } as const;
 const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>
   Array.from({ length: last }, (_, n) => `${kind}${n + 1}`),
 );

@@ -1,13 +1,16 @@
 // Builds the last lines of a run and of a report from the journal. They contain no message of a step.
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import type { EveryStep } from "../../cluster/stepFacts";
 import { prose } from "../../text/prose";
 import {
   comparisonSentence,
+  formatEntries,
   formatItems,
   notComparedSentence,
   ON_TRIAL_COPY,
   type ComparisonCounts,
 } from "../../run/comparisonLine";
+import { verdictOfCutover, verdictOfRollback } from "./lossVerdict";
 import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
 
 /** The steps that compare the content of the real server with an inventory. */
@@ -66,7 +69,8 @@ function migrationLines(entries: readonly JournalEntry[], when = ""): string[] {
   // A store that was reseeded, or restored from a file, is compared with its own first inventory.
   const isNewStore = entries.some(isEntryOf(["inventory-reseeded", "inventory-restored"]));
   const basis = [isNewStore && "of the new store", when].filter(Boolean).join(" ");
-  if (typeof copied === "number") return copyLines("Copied", copied, compared, basis);
+  if (typeof copied === "number")
+    return copyLines("Copied", copied, compared, basis, verdictOfCutover(entries));
   if (compared !== undefined) return comparisonLines(compared, basis);
   // A trial that has passed has no counts if the server was stopped, or if an earlier release ran it.
   const trial = entries
@@ -84,7 +88,7 @@ function rollbackLines(rollback: Rollback, entries: readonly JournalEntry[]): st
   if (mode === "one-node") return migrationLines(attempt, "before the rollback");
   const compared = last?.observed.note === undefined ? last : undefined;
   if (typeof copiedBack === "number")
-    return copyLines("Copied back", copiedBack, compared, "after the rollback");
+    return copyLines("Copied back", copiedBack, compared, "after the rollback", verdictOfRollback(entries));
   const lines =
     compared === undefined
       ? ["Nothing was compared after the rollback."]
@@ -102,17 +106,24 @@ function rollbackLines(rollback: Rollback, entries: readonly JournalEntry[]): st
 
 /**
  * Returns the lines for a copy that a Job has verified against the stopped store. Such a Job fails if a single storage entry
- * is missing or different, so none was lost in the copy. The last line does not say so while a comparison casts doubt on it.
+ * is missing or different. The last line gives no verdict on loss while a comparison casts doubt on it.
+ * @param verdict the end of the last line
  */
-function copyLines(verb: string, count: number, compared: JournalEntry | undefined, basis: string): string[] {
-  const copied = `${verb} and verified ${count.toLocaleString("en")} storage ${count === 1 ? "entry" : "entries"}`;
+function copyLines(
+  verb: string,
+  count: number,
+  compared: JournalEntry | undefined,
+  basis: string,
+  verdict: string,
+): string[] {
+  const copied = `${verb} and verified ${formatEntries(count)}`;
   return [
     ...(compared === undefined
       ? ["The running server has not been compared."]
       : comparisonLines(compared, basis)),
     compared !== undefined && compared.beat !== "done" && compared.beat !== "found"
       ? `${copied}, but the comparison has not passed.`
-      : `${copied}: 0 lost.`,
+      : `${copied}${verdict}.`,
   ];
 }
 
@@ -122,6 +133,9 @@ function comparisonLines(entry: JournalEntry, basis: string): string[] {
 }
 
 function resultLine({ beat, observed }: JournalEntry, basis: string): string {
+  const { unopened }: EveryStep = observed;
+  if (unopened !== undefined)
+    return `The trial has found ${formatEntries(unopened)} that would be lost on Raft.`;
   const sentence = comparisonSentence(observed as ComparisonCounts, basis);
   const hasPassed = beat === "done" || beat === "found";
   if (sentence !== undefined) return hasPassed ? `${sentence}.` : `${sentence}. The comparison did not pass.`;

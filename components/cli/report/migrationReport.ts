@@ -3,6 +3,7 @@
 import { currentEntries, isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
 import { commandLine, docsPath } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
+import { migrationMethod } from "../../config/migrationMethod";
 import { programVersion } from "../../config/programVersion";
 import { availabilitySentences } from "../../gate/availability/availability";
 import { DUTIES_TITLE } from "../../gate/status/duties";
@@ -16,7 +17,12 @@ import {
   listDifferences,
 } from "../../openbao/differences/differences";
 import { recordedMounts } from "../../run/storeFacts";
-import { comparisonSentence, formatItems, notComparedSentence } from "../../run/comparisonLine";
+import {
+  comparisonSentence,
+  entryProofSentence,
+  formatItems,
+  notComparedSentence,
+} from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import type { ReportDocument, ReportTable } from "./document";
 import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison";
@@ -212,10 +218,11 @@ function differenceTables({ status, config, history, cache = "not-set" }: Migrat
   const isAhead = status.servers.some(({ storage }) => storage === "file");
   const isAdded = isAhead && cache === "not-set" && !config.keepCache;
   const affected = recordedMounts(currentEntries(history)) ?? {};
-  const rows = listDifferences(affected, isAdded ? "added" : cache).map((one) => [
-    describeMounts(one),
-    one.text,
-  ]);
+  const rows = listDifferences(
+    affected,
+    isAdded ? "added" : cache,
+    migrationMethod(config).fromFileStorage,
+  ).map((one) => [describeMounts(one), one.text]);
   const about = `These are the mounts that the old server had. ${docsPath(DIFFERENCES_PAGE)} has all differences between file storage and Raft.`;
   return rows.length === 0
     ? []
@@ -346,8 +353,15 @@ function describeVerification(entry: JournalEntry): string | undefined {
     return `a snapshot was restored, with ${formatCount(snapshot.equal)} items equal; its SHA-256: ${snapshot.sha256}`;
   const obstacles = lastDone(entries, "ending")?.observed.obstacles;
   if (obstacles) return `obstacles to an upgrade to OpenBao 2.7: ${obstacles.join("; ") || "none known"}`;
+  const { opened, givenUp = 0 } = entries.find(isEntryOf(["trial", "trial-cutover"], "done"))?.observed ?? {};
+  const proof = opened === undefined ? undefined : entryProofSentence({ opened, givenUp });
   if (lastDone(entries, "trial"))
-    return "a trial copy was migrated to Raft, unsealed twice, and its content was compared";
+    return `a trial copy was migrated to Raft, unsealed twice, and its content was compared${proof === undefined ? "" : `. ${proof}`}`;
+  if (proof !== undefined) return proof;
+  const { hasArrived, gapSeconds } =
+    entries.find(isEntryOf(["issuer-record", "rollback-issuer-record"]))?.observed ?? {};
+  if (hasArrived === true)
+    return `the issuer of identity tokens has arrived${gapSeconds === undefined ? "" : `, and was missing for at most ${gapSeconds} s`}`;
   return (
     lastDone(entries, "zero-drift") &&
     "the running release matches the Helm values that stage land made permanent"

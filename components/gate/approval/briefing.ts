@@ -174,9 +174,19 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
         ? "3 unseal rounds for the trial copy, 1 for the server"
         : undefined,
     ),
+    ...briefingRow("Issuer", describeIssuer(state)),
     ...briefingRow("Lost", "nothing. Raft's files and the old file storage stay on the volume"),
   ];
   return { lines, question: "Roll back to file storage on" };
+}
+
+/** Says who writes the issuer of identity tokens after a rollback that keeps every write. */
+function describeIssuer({ affectedMounts }: ClusterState): string | undefined {
+  const affected = valueOr(affectedMounts, undefined);
+  if (affected?.["stored-issuer"] === undefined) return undefined;
+  return affected["forbidden-issuer"] === undefined
+    ? "the rollback writes the issuer of identity tokens again, directly after the unseal"
+    : "the program's token may not write the issuer of identity tokens. If it was changed on Raft, the run asks you to write it after the outage";
 }
 
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */

@@ -31,7 +31,7 @@ export function differencesAhead(
   const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
   const writesConfig = path.fromFileStorage || valueOr(release, undefined)?.mode !== "raft";
   const isAdded = cache === "not-set" && writesConfig && !config.keepCache;
-  return known(listDifferences(affected, isAdded ? "added" : cache));
+  return known(listDifferences(affected, isAdded ? "added" : cache, path.fromFileStorage));
 }
 
 export function differenceLines(differences: Observed<readonly Difference[]>, columns = COLUMNS): string[] {

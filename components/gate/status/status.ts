@@ -27,6 +27,7 @@ import { isHeld } from "../read/cluster/readLease";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase";
 import { phaseIn } from "../derived/progress";
+import { missingIssuerAdvice } from "./missingIssuer";
 import { unfinishedChanges } from "./unfinished";
 
 /** The Pulumi stack, and the Kubernetes context that the stack's config or the kubeconfig selects. */
@@ -87,6 +88,8 @@ export interface Status extends Target {
   readonly unfinished?: readonly string[];
   /** The manual action that the migration is waiting for, such as unsealing a server. */
   readonly waitsFor?: Advice;
+  /** How to restore the issuer of identity tokens. Present from the stop of the old store until a run has restored it. */
+  readonly missingIssuer?: Advice;
   /**
    * Advice to run a rehearsal. Present while the project folder lacks the record of a passed rehearsal, which
    * the next stage requires.
@@ -129,6 +132,8 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     ...(unfinished.length > 0 && { unfinished }),
   };
   const waitsFor = pendingManualAction(facts, config, seen);
+  // This is shown during a run, too, because the Lease outlives a run that has died.
+  const missingIssuer = missingIssuerAdvice(facts, served);
   const wayBack = facts.journal.known && !needsRepair(diagnosis) ? rollbackAdvice(facts, config) : undefined;
   const availability = availabilityOf(facts, config, diagnosis);
   const { name: phase, isRollingBack } = phaseIn(facts);
@@ -146,6 +151,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     ...(availability && { availability }),
     ...(staleReads && { staleReads }),
     ...(waitsFor && { waitsFor }),
+    ...(missingIssuer && { missingIssuer }),
     next: nextAdvice(facts, config, seen),
     ...(wayBack && { wayBack }),
     ...(phase === "landed" && { duties: dutiesAfterLand(facts, config) }),
@@ -168,6 +174,7 @@ export function statusJson(status: Status): string {
     },
     staleReads: staleReads && { ...staleReads, fix: remedyText(staleReads.fix, place) },
     waitsFor: printed(waitsFor),
+    missingIssuer: printed(status.missingIssuer),
     rehearsal: printed(rehearsal),
     next: printed(next),
     wayBack: printed(wayBack),

@@ -31,6 +31,7 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
   const remedy = hasRemedy ? diagnosis.remedy : [];
   const advice = [
     hasRemedy ? undefined : waitsFor,
+    status.missingIssuer,
     status.rehearsal,
     withNext ? next : undefined,
     run === undefined ? wayBack : undefined,

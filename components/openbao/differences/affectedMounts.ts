@@ -1,5 +1,5 @@
 // Finds the mounts that will behave differently on Raft. It reads settings and names, and no secret.
-import { booleanAt, numberAt, textAt } from "../../cluster/fields";
+import { booleanAt, numberAt, textAt, textsAt } from "../../cluster/fields";
 import { InventoryReader, type JsonObject } from "../inventory/inventoryReader";
 import { PacedTasks } from "../inventory/pacedTasks";
 import type { Credential } from "../keys/concealed";
@@ -14,9 +14,13 @@ interface Mount {
   readonly entry: unknown;
   read(path: string): Promise<JsonObject>;
   list(path: string, query?: string): Promise<readonly string[]>;
+  /** Returns true if the program's token may write to this path. */
+  mayUpdate(path: string): Promise<boolean>;
 }
 
 type Rule = readonly [DifferenceId, types: readonly string[], (mount: Mount) => boolean | Promise<boolean>];
+
+const IDENTITY = ["identity", "ns_identity"];
 
 const RULES: readonly Rule[] = [
   ["transit-cache", ["transit"], ({ entry }) => booleanAt(entry, "config", "force_no_cache") !== true],
@@ -26,14 +30,20 @@ const RULES: readonly Rule[] = [
   ["rotate-root", ["database"], (mount) => hasAny(mount, "config")],
   ["counted-uses", ["auth/approle"], hasCountedUses],
   ["jwt-config", ["auth/jwt", "auth/oidc"], () => true],
-  ["oidc-issuer", ["identity", "ns_identity"], usesDefaultIssuer],
+  ["oidc-issuer", IDENTITY, async (mount) => (await hasAny(mount, "oidc/role")) && !(await hasIssuer(mount))],
+  ["stored-issuer", IDENTITY, hasIssuer],
+  [
+    "forbidden-issuer",
+    IDENTITY,
+    async (mount) => (await hasIssuer(mount)) && !(await mount.mayUpdate("oidc/config")),
+  ],
   ["deadlock", ["kv"], isKv2],
   ["deadlock", ["database"], (mount) => hasAny(mount, "roles")],
 ];
 
 interface Options {
   /** @default all differences */
-  readonly only?: DifferenceId | undefined;
+  readonly only?: readonly DifferenceId[] | undefined;
   /** The time limit for all requests. @default only that of each request */
   readonly seconds?: number;
 }
@@ -49,17 +59,32 @@ export async function findAffectedMounts(
 ): Promise<AffectedMounts> {
   const reader = new InventoryReader(bao, token, seconds);
   const tasks = new PacedTasks(reader, { seconds });
-  const rules = RULES.filter(([id]) => only === undefined || id === only);
+  const rules = RULES.filter(([id]) => only === undefined || only.includes(id));
   const found = new Map<DifferenceId, string[]>(rules.map(([id]) => [id, []]));
 
   const readTable = async (namespace: string, table: string, prefix: string): Promise<void> => {
     const { status, data } = await reader.read(namespace, table);
     if (status !== 200) throw new Error(`GET ${table} answered ${status}, expected 200`);
     for (const [name, entry] of Object.entries(data)) {
+      // Several rules ask for the same setting.
+      const readings = new Map<string, Promise<JsonObject>>();
       const mount: Mount = {
         entry,
-        read: async (path) => (await reader.read(namespace, prefix + name + path)).data,
+        read(path) {
+          const reading =
+            readings.get(path) ?? reader.read(namespace, prefix + name + path).then(({ data }) => data);
+          readings.set(path, reading);
+          return reading;
+        },
         list: async (path, query) => (await reader.list(namespace, prefix + name + path, query)).keys,
+        async mayUpdate(path) {
+          const paths = [namespace + prefix + name + path];
+          const granted = textsAt(
+            (await reader.compute("", "sys/capabilities-self", { paths })).data,
+            "capabilities",
+          );
+          return granted.includes("root") || granted.includes("update");
+        },
       };
       for (const [id, types, applies] of rules)
         if (types.includes(prefix + textAt(entry, "type")))
@@ -106,6 +131,6 @@ async function hasCountedUses(mount: Mount): Promise<boolean> {
   return false;
 }
 
-async function usesDefaultIssuer(mount: Mount): Promise<boolean> {
-  return (await hasAny(mount, "oidc/role")) && !textAt(await mount.read("oidc/config"), "issuer");
+async function hasIssuer(mount: Mount): Promise<boolean> {
+  return Boolean(textAt(await mount.read("oidc/config"), "issuer"));
 }

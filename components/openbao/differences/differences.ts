@@ -1,6 +1,7 @@
 // The ways in which a mount behaves differently on Raft than on file storage. docs/raft-differences.md explains them.
 import { clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
+import { ISSUER_PATH } from "../issuer";
 import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting";
 
 export const DIFFERENCES_PAGE = "raft-differences.md";
@@ -11,6 +12,9 @@ export const DIFFERENCES_TITLE = "What the move to Raft means for your mounts";
 const TEXTS = {
   "transit-cache": `With the cache on, one failed request can lose a key, and all that it encrypts afterwards. The cure is ${DISABLE_CACHE_LINE} in the server config.`,
   "reviewer-token": `If token_reviewer_jwt is the token of the server's own pod, every login fails once that pod is replaced. Write the mount's config again without it before the cutover: ${docsPath(`${DIFFERENCES_PAGE}#kubernetes-auth`)}`,
+  "forbidden-issuer": `The program's token may not write the issuer of identity tokens, so you would have to write it after the outage. To avoid that, give the token the rules for ${ISSUER_PATH} in ${docsPath("openbao-policy.hcl")} before the cutover.`,
+  "stored-issuer":
+    "The copy to Raft cannot keep the issuer of identity tokens, so the cutover writes it again directly after the unseal. Until then, normally for less than a second, identity tokens have the default issuer.",
   "empty-kv":
     "If the very first write fails, later secrets are lost. Write one secret before the cutover; you may delete it again.",
   "static-roles":
@@ -20,7 +24,7 @@ const TEXTS = {
   "counted-uses": "Concurrent logins with one secret ID of limited uses fail. Set secret_id_num_uses=0.",
   "jwt-config":
     "A change of the config during logins may not apply. Write each change twice, and read it back.",
-  "oidc-issuer": "The issuer of identity tokens follows the leader. Set issuer in identity/oidc/config.",
+  "oidc-issuer": `The default issuer of identity tokens is the leader's address, and changes with the leader. Set issuer in ${ISSUER_PATH}, and make your services trust it.`,
   deadlock:
     "A great many concurrent requests can hang all KV v2 and transit mounts. If that happens, delete the leader's pod.",
 } as const;
@@ -55,10 +59,17 @@ export function describeMounts({ count, mounts }: MountSample): string {
   return `${mounts.map((path) => clean(path)).join(", ")}${more}`;
 }
 
+/** These differences are caused by the copy from file storage, and so concern only the migration method migrate. */
+const OF_THE_COPY: readonly DifferenceId[] = ["forbidden-issuer", "stored-issuer"];
+
 /** @param cache what the server config says about the cache, or "added" if the cutover is going to disable it */
-export function listDifferences(affected: AffectedMounts, cache: CacheSetting | "added"): Difference[] {
+export function listDifferences(
+  affected: AffectedMounts,
+  cache: CacheSetting | "added",
+  copiesFiles = true,
+): Difference[] {
   return (Object.keys(TEXTS) as DifferenceId[]).flatMap((id) => {
-    const sample = affected[id];
+    const sample = copiesFiles || !OF_THE_COPY.includes(id) ? affected[id] : undefined;
     const isCured = id === "transit-cache" && (cache === "added" || cache === "disabled");
     return sample === undefined ? [] : { id, ...sample, text: isCured ? CURED_TRANSIT[cache] : TEXTS[id] };
   });

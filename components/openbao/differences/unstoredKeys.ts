@@ -25,5 +25,5 @@ export async function findCachingMounts(
 ): Promise<MountSample | undefined> {
   const { body } = await bao.request("GET", "/v1/sys/config/state/sanitized", { token });
   if (booleanAt(body, "data", DISABLE_CACHE) === true) return undefined;
-  return (await findAffectedMounts(bao, token, { only: "transit-cache", seconds }))["transit-cache"];
+  return (await findAffectedMounts(bao, token, { only: ["transit-cache"], seconds }))["transit-cache"];
 }

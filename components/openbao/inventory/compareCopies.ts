@@ -7,6 +7,8 @@ import {
   type Comparison,
   type Difference,
 } from "./compareInventory";
+import { ISSUER_PATH } from "../issuer";
+import { digestOfEntries } from "./digester";
 import type { Inventory } from "./entries";
 import { isSecret } from "./inventory";
 
@@ -15,6 +17,14 @@ import { isSecret } from "./inventory";
  * and its tokens expire without being replaced.
  */
 export const NOT_ON_COPIES: readonly string[] = ["sys/audit", "sys/quotas", TOKENS];
+
+/** Leaves out the issuers of identity tokens, which no copy has until step restore-issuer writes them. */
+export function withoutIssuers(inventory: Inventory): Inventory {
+  const entries = inventory.entries.filter(
+    ({ kind, name }) => kind !== "identity" || !`/${name}`.endsWith(`/${ISSUER_PATH}`),
+  );
+  return { ...inventory, entries, digest: digestOfEntries(entries) };
+}
 
 /** Returns the items that are missing or different. */
 export function differences({ lost, regressed, changed }: Comparison): Difference[] {

@@ -34,12 +34,13 @@ const MAX_TEXT = 300_000;
 
 /**
  * The two encrypted entries of the file storage that an unseal decrypts, the size of the largest file in
- * bytes, and the digest of the mount tables.
+ * bytes, and the digests of the mount tables and of the files with the issuers of identity tokens.
  */
 interface SealedStore {
   readonly entries: SealedEntries;
   readonly largest: number;
   readonly mounts: string | undefined;
+  readonly issuerFiles: string | undefined;
 }
 
 /**
@@ -75,6 +76,7 @@ async function readText(ctx: StepContext, node: string | undefined) {
   let text = "";
   let largest = 0;
   let mounts: string | undefined;
+  let issuerFiles: string | undefined;
   for (let total = 1, digest = ""; text.length < total;) {
     const result = await runJob(ctx, keyProofJob(ctx.input, text.length, node));
     throwUnlessSucceeded(result, {
@@ -105,9 +107,10 @@ async function readText(ctx: StepContext, node: string | undefined) {
     text += slice;
     largest = Math.max(largest, Number(result.facts["largest"] ?? 0));
     mounts = result.facts["mounts"] as string | undefined;
+    issuerFiles = result.facts["issuerFiles"] as string | undefined;
     if (text.length >= total && createHash("sha256").update(text).digest("hex") !== digest) return undefined;
   }
-  return { text, largest, mounts };
+  return { text, largest, mounts, issuerFiles };
 }
 
 function decodeEntries(text: string): SealedEntries {

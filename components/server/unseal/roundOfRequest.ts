@@ -85,6 +85,8 @@ function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: stri
     return step === "restart-nodes"
       ? `${ADDITIONAL}: ${restartPurpose(pod, replicas)}.`
       : `${ADDITIONAL}: ${pod} was restarted or sealed outside the planned rounds.`;
+  if (step === "restore-issuer")
+    return `${ADDITIONAL}: a test server reads the issuer of identity tokens from a copy of the old file storage.`;
   if (start >= 3)
     return `${ADDITIONAL}: a test server opens another copy, to test the entries of plugins and of the LDAP engine, or to show whether the migration has caused a difference.`;
   return step === "snapshot-drill"

@@ -15,6 +15,7 @@ import { openEntries } from "../../openbao/storageEntries/openEntries";
 import { entryProofSentence } from "../../run/comparisonLine";
 import { logProgress, Refused, type StepContext } from "../../run/step";
 import { amount } from "../../text/text";
+import { acceptIds } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
 
 /** If more entries fail, one id stands for all of them. */
@@ -78,7 +79,7 @@ export class EntryProver {
 
   private async refusal(ids: readonly string[]): Promise<Refused> {
     const { ctx, unopened } = this;
-    const { namespace, namesFile, accepted = [] } = ctx.input;
+    const { namespace, namesFile } = ctx.input;
     const [hmacKey, nameOf] = [await inventoryKey(ctx.kube, namespace), readableKeys(this.mounts)];
     writeNames(ctx, () =>
       [...unopened].map((key) => `does not open ${entryId(hmacKey, key)}: ${JSON.stringify(nameOf(key))}`),
@@ -96,9 +97,7 @@ export class EntryProver {
             ]
           : [`The file "${namesFile}" has ${ofThem}, without the extra slash.`]),
         `Store ${them} under a name without that slash, as ${docsPath("troubleshooting.md#an-entry-does-not-open")} describes. Or accept that you lose ${them}:`,
-        setConfig(
-          Object.fromEntries(ids.map((id, at) => [`inventory.accepted[${accepted.length + at}]`, id])),
-        ),
+        acceptIds(ctx, ids),
       ],
     ).withFacts({ unopened: unopened.size });
   }

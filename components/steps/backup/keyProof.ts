@@ -19,11 +19,11 @@ import {
   type Observation,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import type { OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
+import type { IssuerFiles, OnNode, ProvenKey, TestedStore } from "../../cluster/stepFacts";
 import { keyPlace, addRightKey } from "../../openbao/keys/keySource";
 import { factsWhileDown } from "../../server/stoppedServer";
 
-interface KeyProofFacts extends OnNode, ProvenKey, TestedStore {
+interface KeyProofFacts extends IssuerFiles, OnNode, ProvenKey, TestedStore {
   largest: number;
   seal: string;
   terms: number;

@@ -8,7 +8,7 @@
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
 // digests come from a new control instead, or with key holders from the live server (sinceTrial.ts).
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
-import { damagedItems, describeDifferences } from "../../openbao/inventory/compareCopies";
+import { damagedItems, describeDifferences, withoutIssuers } from "../../openbao/inventory/compareCopies";
 import { compareInventory, differenceNames, type Difference } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
 import { countUnreadable, withoutSelfMade } from "../../openbao/inventory/inventory";
@@ -25,6 +25,7 @@ import { nodeAtStop } from "../../server/serverPods";
 import { runTrialMigration } from "../../server/trialRun";
 import { isStarted, readServerState } from "../../server/serverState";
 import { HOW_TO_ACCEPT, mountsNotCompared } from "../comparisonVerdict";
+import { recordOldIssuers } from "../issuer/recordIssuers";
 import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { reusableTrial, setupDigest } from "./reusableTrial";
@@ -93,6 +94,7 @@ export const trial: Step<"trial", Facts<"trial">> = {
     const setup = await setupDigest(ctx);
     const earlier = await reusableTrial(ctx, setup);
     const isRunning = isStarted(await readServerState(ctx));
+    if (isRunning) await recordOldIssuers(ctx);
     const since = earlier !== undefined && isRunning ? await examineSinceTrial(ctx, earlier) : {};
     if (earlier === undefined || since === undefined)
       return { ...(isRunning ? await tryWhileRunning(ctx) : await tryWhileStopped(ctx)), setup };
@@ -137,10 +139,10 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     raftConfig,
     needsControl: async (copy, unsealMethod) =>
       (await prover.passes()) &&
-      (unsealMethod !== "people" || differsFromLiveServer(ctx, before, copy, allowed)),
+      (unsealMethod !== "people" || differsFromLiveServer(ctx, withoutIssuers(before), copy, allowed)),
   }).catch(explainForbidden(ctx));
   const proof = await prover.conclude();
-  const reference = control === undefined ? before : withoutSelfMade(control);
+  const reference = withoutIssuers(control === undefined ? before : withoutSelfMade(control));
   const damaged = control === undefined ? [] : damagedItems(reference, migrated, allowed, before);
   if (damaged.length > 0) writeNames(ctx, () => differenceNames(reference, migrated, allowed));
   const { equal, newer, excused, byNameOnly, notCompared } = compareInventory(reference, migrated, allowed);

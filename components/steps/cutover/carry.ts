@@ -15,6 +15,7 @@ import { isRestartingWithCopy } from "../../server/copyInPod";
 import { provenKey } from "../../server/unseal/provenKey";
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { waitForFirstAnswer } from "./firstAnswer";
+import { writingIssuers } from "../issuer/writeIssuers";
 import { watchCopy } from "./watchCopy";
 import { otherWriters } from "../../server/otherWriters";
 import { KubeError } from "../../cluster/kubeClient";
@@ -155,16 +156,21 @@ async function watchAndUnseal(ctx: StepContext): Promise<Facts<"carry"> | undefi
 
 /**
  * Returns true if it has unsealed the server. If the server stays sealed, step unseal-0 tries again and explains why.
- * That step also asks the key holders.
+ * That step also asks the key holders. If the server becomes active now, it gets its issuer of identity tokens at once.
  */
 async function tryToUnseal(ctx: StepContext, key: UnsealKey | undefined): Promise<boolean> {
-  const status = await waitForFirstAnswer(ctx);
-  if (key === undefined || status?.storageType !== "raft" || !status.initialized || !status.sealed)
-    return false;
-  if (unsealMethodOf(ctx.input.unseal, status) !== "secret") return false;
+  const { status, silentAt } = await waitForFirstAnswer(ctx);
+  if (status?.storageType !== "raft" || !status.initialized) return false;
+  const method = unsealMethodOf(ctx.input.unseal, status);
+  const unseals = key !== undefined && status.sealed && method === "secret";
+  if (status.sealed && !unseals && method !== "itself") return false;
+  const unseal = async (): Promise<boolean> => {
+    if (unseals)
+      await ensureUnsealed(ctx, `${ctx.input.release}-0`, status, { key: () => Promise.resolve(key) });
+    return unseals;
+  };
   try {
-    await ensureUnsealed(ctx, `${ctx.input.release}-0`, status, { key: () => Promise.resolve(key) });
-    return true;
+    return await writingIssuers(ctx, unseal, silentAt);
   } catch (error) {
     if (!(error instanceof Refused || error instanceof KubeError)) throw error;
     return false;

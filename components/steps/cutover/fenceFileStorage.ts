@@ -5,18 +5,18 @@
 // first start on Raft. This step confirms that, and writes the file if an earlier version of this program did
 // the migration.
 import { rollbackState } from "../../run/rollbackState";
-import type { Step, Observation } from "../../run/step";
+import { verifiedByAct, type Facts, type Step, type Observation } from "../../run/step";
 import { setGuard } from "../../server/volumeGuard";
 import { readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
-    "fence-file-storage": { file: "fenceFileStorage"; facts: OnNode & { fenced: boolean } };
+    "fence-file-storage": { file: "fenceFileStorage"; facts: OnNode & IssuerFiles & { fenced: boolean } };
   }
 }
 
-export const fenceFileStorage: Step<"fence-file-storage"> = {
+export const fenceFileStorage: Step<"fence-file-storage", Facts<"fence-file-storage">> = {
   id: "fence-file-storage",
 
   async observe(ctx): Promise<Observation<"fence-file-storage">> {
@@ -35,10 +35,10 @@ export const fenceFileStorage: Step<"fence-file-storage"> = {
     };
   },
 
-  async act(ctx) {
+  async act(ctx): Promise<Facts<"fence-file-storage">> {
     const { pod0 } = await readServerState(ctx);
-    await setGuard(ctx, "file", pod0?.spec?.nodeName);
+    return { fenced: true, issuerFiles: await setGuard(ctx, "file", pod0?.spec?.nodeName) };
   },
 
-  verify: () => Promise.resolve({ fenced: true }),
+  verify: verifiedByAct,
 };

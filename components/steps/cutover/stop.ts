@@ -32,6 +32,8 @@ import { isBlockedByGuard } from "../../server/volumeGuard";
 import { holdVolumes } from "../../server/volumeHolder";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { refuseUnplannedChanges } from "../editGuard";
+import { recordOldIssuers } from "../issuer/recordIssuers";
+import { throwIfStopped } from "../../access/underLease";
 import { loadStep } from "../loadStep";
 import { announceOutage, outlastLostConnection, type OutageDriver } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
@@ -174,6 +176,8 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
       await refuseUntriedConfig(ctx);
       await refuseUnsuitableConfig(ctx);
       await holdVolumes(ctx);
+      // The issuers are read once more, as late as possible. Step restore-issuer notices a change that this has missed.
+      await recordOldIssuers(ctx).catch(throwIfStopped);
     });
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));

@@ -8,6 +8,7 @@ import { Refused, type Step, type Facts, type Observation, type StepContext } fr
 import { waitForSealStatus, waitUntilActive } from "../../server/serverWaits";
 import { readServerState } from "../../server/serverState";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
+import { writingIssuers } from "../issuer/writeIssuers";
 import { checkFirstPeer } from "../../server/firstPeer";
 import { waitForServices } from "../../server/endpoints";
 
@@ -50,8 +51,11 @@ export const unseal: Step<"unseal-0"> = {
   },
 
   async act(ctx) {
-    const status = await waitForSealStatus(ctx, `${ctx.input.release}-0`);
-    if (status.sealed) await ensureUnsealed(ctx, `${ctx.input.release}-0`, status);
+    const pod = `${ctx.input.release}-0`;
+    const status = await waitForSealStatus(ctx, pod);
+    await writingIssuers(ctx, async () => {
+      if (status.sealed) await ensureUnsealed(ctx, pod, status);
+    });
   },
 
   async verify(ctx): Promise<Facts<"unseal-0">> {

@@ -11,6 +11,8 @@ import { readServerState, type ServerState } from "../../server/serverState";
 import { runsOnFileStorage } from "./runsOnFileStorage";
 import { refuseLosingEdits } from "../editGuard";
 import { assertReadyToKeepWrites } from "./rollbackTrial";
+import { recordRaftIssuers } from "../issuer/recordIssuers";
+import { isLeader } from "../../openbao/openBaoStatus";
 import { loadStep } from "../loadStep";
 import { rollbackOutageSteps } from "../../run/plan";
 import { setConfig } from "../../config/commands";
@@ -83,6 +85,7 @@ export const rollbackStop: Step<"rollback-stop"> = {
     else await testKeyAfterKeyHolders(ctx);
     await stopAllServers(ctx, "rollback", async () => {
       await ctx.lease.assertHeld();
+      if (ctx.input.way === "keep-writes" && (await isServingRaft(ctx))) await recordRaftIssuers(ctx);
       await refuseUnwatchedOutage(async () => (await readServerState(ctx)).status0?.sealed === false);
       announceOutage(ctx);
     });
@@ -95,6 +98,11 @@ export const rollbackStop: Step<"rollback-stop"> = {
 
   next: (path) => rollbackOutageSteps(path).map(({ script }) => loadStep(script)),
 };
+
+async function isServingRaft(ctx: StepContext): Promise<boolean> {
+  const { isMigrated, status0 } = await readServerState(ctx);
+  return isMigrated && status0?.sealed === false && isLeader(ctx.bao(`${ctx.input.release}-0`));
+}
 
 /**
  * Returns true if the volume of openbao-0 cannot be reached. The rollback needs that volume, so it would stop

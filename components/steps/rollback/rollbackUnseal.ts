@@ -7,6 +7,7 @@ import { Refused, type Step, type Facts, type Observation, runByHand } from "../
 import { ensureUnsealed } from "../../server/unseal/unseal";
 import { waitForSealStatus, waitUntilActive, waitForPod } from "../../server/serverWaits";
 import { readServerState } from "../../server/serverState";
+import { writingIssuers } from "../issuer/writeIssuers";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { phaseOf } from "../../run/phase";
 import { waitForServices } from "../../server/endpoints";
@@ -62,7 +63,9 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
     }
     // Unseal with the key that is in the key Secret now. Do not require it to be the key that was tested
     // during the migration, because on some migration methods that key belongs to the Raft store.
-    if (status.sealed) await ensureUnsealed(ctx, pod, status, { key: () => ctx.keys() });
+    await writingIssuers(ctx, async () => {
+      if (status.sealed) await ensureUnsealed(ctx, pod, status, { key: () => ctx.keys() });
+    });
   },
 
   async verify(ctx): Promise<Facts<"rollback-unseal">> {

@@ -1,6 +1,7 @@
 // Finds entries in the Raft store whose names file storage cannot store, before a rollback that keeps every write.
 import { unfitKeys, type UnfitKey } from "../../openbao/fileStorageNames";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { issuerKeys } from "../../openbao/issuer";
 import { listMounts } from "../../openbao/passiveEngines";
 import { storedEntries } from "../../openbao/snapshot/snapshotEntries";
 import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
@@ -29,7 +30,12 @@ export async function refuseUnstorableNames(
 ): Promise<{ readonly entries: number; readonly bytes: number }> {
   const { keys, bytes } = await storedEntries(raft.bao, raft.token, ctx.input.copyTimeoutSeconds * 1000);
   const hmacKey = await inventoryKey(ctx.kube, ctx.input.namespace);
-  const unfit = unfitKeys(keys).map((one) => ({ ...one, id: entryId(hmacKey, one.key) }));
+  // Step rollback-issuer writes the issuer of identity tokens again, so its key needs no file.
+  const isIssuer = issuerKeys(await listMounts(raft.bao, raft.token));
+  const unfit = unfitKeys(keys.filter((key) => !isIssuer(key))).map((one) => ({
+    ...one,
+    id: entryId(hmacKey, one.key),
+  }));
   if (unfit.length === 0) return { entries: keys.length, bytes };
   const names = ctx.input.namesFile === undefined ? [] : await namesOf(ctx, raft, unfit);
   writeNames(ctx, () => names);

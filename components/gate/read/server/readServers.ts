@@ -65,7 +65,10 @@ export function readServers(
       const isOnRaft = Object.values(answers).some(
         (one) => one.known && one.value.seal.storageType === "raft",
       );
-      const only = isOnRaft && fromFileStorage ? "transit-cache" : undefined;
+      const only =
+        isOnRaft && fromFileStorage
+          ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
+          : undefined;
       return ask("OpenBao's mounts", (bao, token) =>
         findAffectedMounts(bao, token, { only, seconds: reader.timeoutMs / 1000 }),
       );

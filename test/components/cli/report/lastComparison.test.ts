@@ -10,7 +10,7 @@ function lineOf(...entries: readonly Entry[]): string {
   ).join(" ");
 }
 
-const TRIAL: Entry = ["trial", "done", { compared: 40, lost: 0, excused: 0 }];
+const TRIAL: Entry = ["trial", "done", { compared: 40, lost: 0, excused: 0, opened: 9, givenUp: 0 }];
 const CUTOVER: readonly Entry[] = [
   TRIAL,
   ["pause", "done"],
@@ -73,6 +73,25 @@ describe("the last lines after a verified copy", () => {
         "Compared 40 items: 7 deleted, 3 changed, 12 added while the server was in use. " +
         "Copied and verified 1,223 storage entries: 0 lost.",
     ));
+
+  it("do not say that nothing was lost unless every entry has opened, and the issuer has arrived", () => {
+    const [, carried] = CARRIED as [Entry, Entry];
+    const compared: Entry = ["compare-cutover", "done", COUNTS];
+    const recorded: Entry = ["issuer-record", "done", { issuers: { "": "https://id.example.test" } }];
+    const endings: [readonly Entry[], RegExp][] = [
+      [[["trial", "done"], carried, compared], /not proven that they all open on Raft/],
+      [
+        [["trial", "done", { opened: 9, givenUp: 2 }], carried, compared],
+        /: 2 lost, which you have accepted\.$/,
+      ],
+      [[TRIAL, recorded, carried], /issuer of identity tokens has not been restored yet\.$/],
+      [CARRIED, /not known whether the issuer/],
+      [[TRIAL, recorded, carried, ["restore-issuer", "done", { givenUp: 1 }], compared], /: 1 lost, which/],
+      [[TRIAL, recorded, carried, ["restore-issuer", "done"], compared], /: 0 lost\.$/],
+      [[["trial", "refused", { unopened: 3 }]], /^The trial has found 3 storage entries that would be lost/],
+    ];
+    for (const [entries, ending] of endings) assert.match(lineOf(...entries), ending);
+  });
 
   it("do not say that nothing was lost if the running server has failed its comparison", () => {
     const text = lineOf(...CARRIED, ["compare-cutover", "refused", { ...COUNTS, lost: 300 }]);

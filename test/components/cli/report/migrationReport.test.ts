@@ -84,8 +84,14 @@ describe("the report of a move", () => {
 
   it("ends with the number of verified storage entries, in Markdown and in HTML", async () => {
     const { markdown, html } = await reportOf(
-      withJournal(landed(), [...UNTIL_LAND, ["compare-restarted", "done", { equal: 1204, lost: 0 }]]),
+      withJournal(landed(), [
+        ["trial", "done", { opened: 900 }],
+        ...UNTIL_LAND,
+        ["restore-issuer", "done"],
+        ["compare-restarted", "done", { equal: 1204, lost: 0 }],
+      ]),
     );
+    assert.match(markdown, /\| trial \|.*opened the 900 storage entries whose names/);
     assert.ok(markdown.endsWith("\n\nCopied and verified 6,184 storage entries: 0 lost.\n"), markdown);
     assert.match(html, /Copied and verified 6,184 storage entries: 0 lost\.<\/strong><\/p>\n<\/main>/);
   });

@@ -27,8 +27,15 @@ const appRole = (uses: number) =>
   method("approle", { "auth/m/role": ONE, "auth/m/role/a": { secret_id_num_uses: uses } });
 const kubernetes = (isSet: boolean) =>
   method("kubernetes", { "auth/m/config": { token_reviewer_jwt_set: isSet } });
-const identity = (issuer: string) =>
-  engine({ type: "identity" }, { "m/oidc/role": ONE, "m/oidc/config": { issuer } });
+const identity = (issuer: string, ...granted: string[]) =>
+  engine(
+    { type: "identity" },
+    {
+      "m/oidc/role": ONE,
+      "m/oidc/config": { issuer },
+      "sys/capabilities-self": { capabilities: ["read", ...granted] },
+    },
+  );
 
 describe("findAffectedMounts", () => {
   for (const [title, store, ids] of [
@@ -56,7 +63,12 @@ describe("findAffectedMounts", () => {
     ["secret IDs with ten uses", appRole(10), "counted-uses"],
     ["OIDC auth", method("oidc"), "jwt-config"],
     ["identity tokens with the default issuer", identity(""), "oidc-issuer"],
-    ["identity tokens with a fixed issuer", identity("https://bao.example"), ""],
+    ["an issuer that the token may write", identity("https://bao.example", "update"), "stored-issuer"],
+    [
+      "an issuer that the token may only read",
+      identity("https://bao.example"),
+      "stored-issuer forbidden-issuer",
+    ],
   ] as const)
     it(`finds ${ids || "nothing"} for ${title}`, async () =>
       assert.equal(Object.keys(await findAffectedMounts(serverWith(store), "t")).join(" "), ids));

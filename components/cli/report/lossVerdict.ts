@@ -1,0 +1,30 @@
+// Decides whether "0 lost" may follow the count of a verified copy. Equal bytes are not enough for that: each entry must also
+// open under its name, and the issuer of identity tokens must have been written again.
+import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import { pendingIssuers } from "../../run/issuerRecord";
+
+const WITHOUT_ISSUER = ", but the issuer of identity tokens has not been restored yet";
+const UNKNOWN_ISSUER = ", but it is not known whether the issuer of identity tokens has arrived";
+
+/** Returns the end of the sentence "Copied and verified 75 storage entries", without its full stop. */
+export function verdictOfCutover(entries: readonly JournalEntry[]): string {
+  if (pendingIssuers(entries) !== undefined) return WITHOUT_ISSUER;
+  const trials = entries.filter(isEntryOf(["trial", "trial-cutover"], "done"));
+  const proof = trials.findLast(({ observed }) => observed.opened !== undefined)?.observed;
+  if (proof === undefined)
+    return ", but it is not proven that they all open on Raft, because an earlier release ran the trial. The changelog says what to check";
+  if (!entries.some(isEntryOf(["restore-issuer", "compare-cutover"], "done"))) return UNKNOWN_ISSUER;
+  const issuer = lastDone(entries, "restore-issuer")?.observed;
+  return issuer?.isUnchecked === true ? UNKNOWN_ISSUER : lost((proof.givenUp ?? 0) + (issuer?.givenUp ?? 0));
+}
+
+/** Does the same for a rollback that keeps every write. */
+export function verdictOfRollback(entries: readonly JournalEntry[]): string {
+  if (pendingIssuers(entries) !== undefined) return WITHOUT_ISSUER;
+  const issuer = lastDone(entries, "rollback-issuer")?.observed;
+  return issuer?.isUnchecked === true ? UNKNOWN_ISSUER : lost(issuer?.givenUp ?? 0);
+}
+
+function lost(accepted: number): string {
+  return accepted === 0 ? ": 0 lost" : `: ${accepted} lost, which you have accepted`;
+}

@@ -1,0 +1,21 @@
+// Tells the user how to restore the issuer of identity tokens, if a run has ended without doing that.
+import { issuerCommands } from "../../openbao/issuer";
+import { pendingIssuers } from "../../run/issuerRecord";
+import { phaseIn } from "../derived/progress";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import type { Advice } from "./advice";
+
+/** @param isServed whether OpenBao is available, or null if that is not known */
+export function missingIssuerAdvice(facts: StatusFacts, isServed: boolean | null): Advice | undefined {
+  const pending = pendingIssuers(valueOr(facts.journal, []));
+  const { isOnRaft, outage } = phaseIn(facts);
+  // The old server has its issuer for as long as it runs.
+  const hasLeftOldServer = isOnRaft || (outage !== undefined && isServed !== true);
+  if (pending === undefined || (pending.record === "issuer-record" && !hasLeftOldServer)) return undefined;
+  const when = isServed === true ? "now" : "as soon as OpenBao is unsealed";
+  return {
+    text: `No run has restored the issuer of identity tokens yet, so the services that trust it may reject new tokens. The migration writes it if its token may. To write it yourself ${when}, with an administrator's token:`,
+    commands: issuerCommands(pending.issuers),
+  };
+}

@@ -1,0 +1,62 @@
+// Records the issuers of identity tokens in the journal, while the store that has them can still be asked.
+import { isDeepStrictEqual } from "node:util";
+import { isEntryOf } from "../../cluster/journal";
+import { readIssuers, type Issuers } from "../../openbao/issuer";
+import { lastIssuerRecord, type RecordId } from "../../run/issuerRecord";
+import { Refused, type Facts, type StepContext } from "../../run/step";
+import { readControl } from "../../server/trialRun";
+
+/** The journal is one ConfigMap of at most 1 MiB. This is enough for about 1,500 namespaces with an issuer. */
+const MAX_RECORD_BYTES = 100_000;
+
+/** Records the issuers of the old server before the cutover. */
+export async function recordOldIssuers(ctx: StepContext): Promise<void> {
+  const entries = await ctx.journal.entries();
+  const files = entries.findLast(isEntryOf(["key-proof", "key-proof-cutover"], "done"))?.observed.issuerFiles;
+  const issuers = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token());
+  const last = lastIssuerRecord(entries, "issuer-record") ?? { issuers: {}, files: "" };
+  if (!isDeepStrictEqual([last.issuers, last.files], [issuers, files ?? ""]))
+    await append(ctx, "issuer-record", { issuers, files: files ?? "" });
+}
+
+/**
+ * Records the issuers that the old file storage had when its server stopped. A test server has to read them.
+ * @param files the present digest of the issuers' files
+ */
+export async function recordFinalIssuers(
+  ctx: StepContext,
+  files: string,
+  node: string | undefined,
+): Promise<void> {
+  const { found } = await readControl(ctx, { quiet: [], node, read: readIssuers });
+  const earlier = lastIssuerRecord(await ctx.journal.entries(), "issuer-record")?.issuers;
+  await append(ctx, "issuer-record", { issuers: { ...removed(earlier), ...found }, files });
+}
+
+/** Records the issuers on Raft before a rollback that keeps every write. */
+export async function recordRaftIssuers(ctx: StepContext): Promise<void> {
+  const entries = await ctx.journal.entries();
+  const found = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token());
+  // The copy back to files revives the issuers from before the cutover. That is right for an issuer that has never arrived
+  // on Raft, and wrong for one that somebody has removed there.
+  const hasArrived = entries.some(
+    (entry) => isEntryOf("issuer-record")(entry) && entry.observed.hasArrived === true,
+  );
+  const old = hasArrived ? lastIssuerRecord(entries, "issuer-record")?.issuers : undefined;
+  await append(ctx, "rollback-issuer-record", { issuers: { ...removed(old), ...found } });
+}
+
+function removed(issuers: Issuers = {}): Issuers {
+  return Object.fromEntries(Object.keys(issuers).map((namespace) => [namespace, ""]));
+}
+
+async function append({ journal }: StepContext, step: RecordId, observed: Facts<RecordId>): Promise<void> {
+  const bytes = Buffer.byteLength(JSON.stringify(observed));
+  if (bytes > MAX_RECORD_BYTES)
+    throw new Refused(
+      `the issuers of identity tokens in ${Object.keys(observed.issuers ?? {}).length} namespaces take ${bytes} bytes, but the journal has room for ${MAX_RECORD_BYTES}`,
+      "F120",
+      "Save and remove the issuers of the namespaces that issue no identity tokens, and write them again afterwards.",
+    );
+  await journal.append({ step, beat: "done", observed });
+}

@@ -1,0 +1,137 @@
+// Steps restore-issuer and rollback-issuer make sure that the issuer of identity tokens has arrived, which no copy between
+// file storage and Raft can keep.
+// Before: openbao-0 is available on the new store. The step that unsealed it has normally written the issuer already.
+// After: each namespace has the issuer that it had when the old store stopped, unless the user has accepted its loss. If the
+// issuer was written shortly before the stop of the cutover, a test server has read it from the old file storage.
+import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
+import { docsPath } from "../../config/commands";
+import { shownId } from "../../openbao/inventory/compareInventory";
+import { Digester } from "../../openbao/inventory/digester";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { ISSUER_PATH, issuerCommands } from "../../openbao/issuer";
+import { lastIssuerRecord, pendingIssuers } from "../../run/issuerRecord";
+import { isDone, phaseOf } from "../../run/phase";
+import {
+  Refused,
+  verifiedByAct,
+  type Facts,
+  type Observation,
+  type Step,
+  type StepContext,
+} from "../../run/step";
+import { readServerState } from "../../server/serverState";
+import { setGuard } from "../../server/volumeGuard";
+import { acceptIds } from "../comparisonVerdict";
+import { recordFinalIssuers } from "./recordIssuers";
+import { describeMissing, WRITE_BY_HAND, writeIssuers } from "./writeIssuers";
+
+interface IssuerFacts {
+  /** The number of issuers whose loss the user has accepted. */
+  givenUp: number;
+  /** True if the issuers of the old store are not known. */
+  isUnchecked: boolean;
+}
+
+declare module "../../cluster/stepFacts" {
+  interface StepRegistry {
+    "restore-issuer": { file: "restoreIssuer"; facts: IssuerFacts };
+    "rollback-issuer": { file: "restoreIssuer"; facts: IssuerFacts };
+  }
+}
+
+type Result = Facts<"restore-issuer">;
+
+export const restoreIssuer: Step<"restore-issuer", Result> = {
+  id: "restore-issuer",
+
+  async observe({ journal, input }): Promise<Observation<"restore-issuer">> {
+    const entries = await journal.entries();
+    const done = lastDone(entries, input.step);
+    if (done !== undefined) return { state: "done", observed: done.observed };
+    if (input.step === "rollback-issuer")
+      return hasCopiedBack(entries) || pendingIssuers(entries) !== undefined
+        ? { state: "todo", observed: {} }
+        : { state: "done", observed: { note: "the old file storage has its issuer" } };
+    // The users of that server may have chosen another issuer since, so the changelog leaves the decision to them.
+    return entries.some(isEntryOf("compare-cutover", "done")) || isDone(phaseOf(entries).completed, "cutover")
+      ? { state: "done", observed: { note: "an earlier release has done the cutover", isUnchecked: true } }
+      : { state: "todo", observed: {} };
+  },
+
+  async act(ctx): Promise<Result> {
+    const isKnown =
+      ctx.input.step === "rollback-issuer" ? await knowsRaftIssuers(ctx) : await learnFinalIssuers(ctx);
+    const pending = pendingIssuers(await ctx.journal.entries());
+    const missing = pending && (await writeIssuers(ctx, pending));
+    const unchecked = isKnown ? {} : { isUnchecked: true };
+    if (missing === undefined) return unchecked;
+    const namespaces = Object.keys(missing.issuers);
+    const ids = await unacceptedIds(
+      ctx,
+      namespaces.map((namespace) => namespace + ISSUER_PATH),
+    );
+    if (ids.length === 0) return { ...unchecked, givenUp: namespaces.length };
+    throw new Refused(describeMissing(missing), "F120", [
+      WRITE_BY_HAND,
+      ...issuerCommands(missing.issuers),
+      "Or, if you no longer want this issuer, accept that:",
+      acceptIds(ctx, ids),
+    ]);
+  },
+
+  verify: verifiedByAct,
+};
+
+/**
+ * Makes sure that the journal has the issuers as they were when the old server stopped. The server may have accepted a
+ * write after they were last read, which the digest of their files shows.
+ * @returns false if they cannot be read, and the user has accepted that
+ */
+async function learnFinalIssuers(ctx: StepContext): Promise<boolean> {
+  const [entries, { pod0 }] = await Promise.all([ctx.journal.entries(), readServerState(ctx)]);
+  const node = pod0?.spec?.nodeName;
+  const files =
+    lastDone(entries, "fence-file-storage")?.observed.issuerFiles ?? (await setGuard(ctx, "file", node));
+  if (files === "" || files === lastIssuerRecord(entries, "issuer-record")?.files) return true;
+  const ids = await unacceptedIds(ctx, [files]);
+  if (ids.length === 0) return false;
+  ctx.log(
+    "the issuer of identity tokens may have been changed just before the stop, so a test server reads it from the old file storage",
+  );
+  try {
+    await recordFinalIssuers(ctx, files, node);
+    return true;
+  } catch (error) {
+    await ctx.lease.assertHeld();
+    throw new Refused(
+      `OpenBao is available, but it is not known whether it has the right issuer of identity tokens, because a test server could not read the old file storage: ${(error as Error).message}`,
+      "F120",
+      [
+        `The next run tries again. Or check the issuer yourself, as ${docsPath("concepts.md#the-issuer-of-identity-tokens")} describes, and then skip this test:`,
+        acceptIds(ctx, ids),
+      ],
+    );
+  }
+}
+
+function hasCopiedBack(entries: readonly JournalEntry[]): boolean {
+  return lastDone(entries, "rollback-swap")?.observed.kept !== undefined;
+}
+
+/** Warns if the rollback has copied a Raft store that no server could be asked about. */
+async function knowsRaftIssuers(ctx: StepContext): Promise<boolean> {
+  const entries = await ctx.journal.entries();
+  if (lastIssuerRecord(entries, "rollback-issuer-record") !== undefined) return true;
+  ctx.log(
+    "Raft was not available before this rollback, so its issuer of identity tokens could not be read. If somebody has set or changed that issuer since the cutover, write it again in each namespace:",
+    issuerCommands({ "": "URL" }),
+  );
+  return false;
+}
+
+/** The id of an issuer is the one that it has as an item of the inventory, so accepting it once is enough. */
+async function unacceptedIds({ kube, input }: StepContext, names: readonly string[]): Promise<string[]> {
+  const digester = new Digester(await inventoryKey(kube, input.namespace));
+  const ids = names.map((name) => shownId({ id: digester.of("id", ["identity", name]) }));
+  return ids.filter((id) => input.accepted?.includes(id) !== true);
+}

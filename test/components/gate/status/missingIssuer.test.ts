@@ -1,0 +1,21 @@
+import assert from "node:assert/strict";
+import { standaloneFixture } from "../../../support/fixtures/gateFixture";
+import { landed, UNTIL_BACKUP, UNTIL_UNSEAL, withJournal } from "../../../support/fixtures/movedStates";
+import { shown } from "../../../support/fixtures/updatedServers";
+
+const RECORD = ["issuer-record", "done", { issuers: { "a b/": "https://id.example.test" } }] as const;
+const COMMAND = /bao write '-namespace=a b\/' identity\/oidc\/config issuer=https:\/\/id\.example\.test/;
+
+const statusOf = async (...args: Parameters<typeof withJournal>) =>
+  (await shown(withJournal(...args), { stage: "cutover" })).text;
+
+describe("the status of a store with an issuer of identity tokens (F120)", () => {
+  it("says what to type once the data is on Raft, from the journal alone", async () =>
+    assert.match(await statusOf(landed(), [RECORD, ...UNTIL_UNSEAL]), COMMAND));
+
+  it("says nothing while the old server serves, or once the issuer has arrived", async () => {
+    assert.doesNotMatch(await statusOf(standaloneFixture(), [...UNTIL_BACKUP, RECORD]), /issuer/);
+    const arrived = ["issuer-record", "done", { hasArrived: true }] as const;
+    assert.doesNotMatch(await statusOf(landed(), [RECORD, ...UNTIL_UNSEAL, arrived]), /issuer/);
+  });
+});

@@ -1,0 +1,184 @@
+import assert from "node:assert/strict";
+import { commandsOf, remedyOf } from "../../../../components/config/remedy";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
+import { pendingIssuers } from "../../../../components/run/issuerRecord";
+import type { StepContext } from "../../../../components/run/step";
+import { unseal } from "../../../../components/steps/cutover/unseal";
+import { recordOldIssuers, recordRaftIssuers } from "../../../../components/steps/issuer/recordIssuers";
+import { restoreIssuer } from "../../../../components/steps/issuer/restoreIssuer";
+import { runPhases } from "../../../../components/steps/runStep";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { modelContent } from "../../../support/fakes/modelOpenBao";
+import { trialJobs } from "../../../support/fakes/trialJobs";
+import { pausedOnRaft, type Input } from "../../../support/fixtures/stepContext";
+import { refuses } from "../../../support/refuses";
+
+const [OLD, TEAM, NEW] = [
+  "https://old.example.test",
+  "https://team.example.test",
+  "https://new.example.test",
+];
+const ok = (data: object): OpenBaoReply => ({ status: 200, body: { data } });
+
+/** A server with the namespace team/, whose issuers were recorded, and were then lost in the copy. */
+async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEAM }) {
+  const fixture = await pausedOnRaft("restore-issuer").rendered("raft").provenKey();
+  const server = { issuers: recorded, mayWrite: true, writes: 0 };
+  const oldStorage = { ...modelContent(), more: { "GET identity/oidc/config": { issuer: NEW } } };
+  const { jobs, ends, copy } = trialJobs(fixture, () => oldStorage);
+  const real = intercepted(fixture.context, ({ method, path, call }) => {
+    const namespace = call?.namespace ?? "";
+    if (path === "/v1/sys/namespaces") return ok({ key_info: namespace === "" ? { "team/": {} } : {} });
+    if (path !== "/v1/identity/oidc/config") return undefined;
+    if (method === "GET") return ok({ issuer: server.issuers[namespace] ?? "" });
+    if (!server.mayWrite) return { status: 403, body: {} };
+    server.issuers = { ...server.issuers, [namespace]: (call?.body as { issuer: string }).issuer };
+    server.writes++;
+    return ok({});
+  });
+  const context = (input: Input = {}): StepContext => ({
+    ...fixture.with(input),
+    bao: (pod) => (pod === "trial" ? copy() : real(pod)),
+  });
+  const files = Object.keys(recorded).length > 0 ? "digest" : "";
+  const proof = (await fixture.context.journal.done("key-proof"))?.observed;
+  await fixture.done("key-proof-cutover", { ...proof, issuerFiles: files });
+  await recordOldIssuers(context());
+  await fixture.done("stop");
+  await fixture.done("fence-file-storage", { issuerFiles: files });
+  server.issuers = {};
+  const pending = async () => pendingIssuers(await fixture.context.journal.entries())?.issuers;
+  const run = (input: Input = {}) => runPhases(restoreIssuer, context(input));
+  return { fixture, server, jobs, ends, context, pending, run };
+}
+
+/** Returns the ids that the last command of a refusal accepts. */
+async function offeredIds(run: Promise<unknown>): Promise<string[]> {
+  const command = commandsOf(remedyOf(await run.catch((error: unknown) => error))).at(-1);
+  return Object.values((command as { values: Record<string, string> }).values);
+}
+
+describe("the issuer of identity tokens in the cutover (F120)", () => {
+  it("is written in each namespace by the step that unseals, which says how long it was missing", async () => {
+    const { fixture, server, context, pending, run } = await copied();
+    await unseal.act(context({ step: "unseal-0" }));
+    assert.deepEqual([server.issuers, await pending()], [{ "": OLD, "team/": TEAM }, undefined]);
+    assert.match(fixture.said.join(), /served without it for at most \d+(\.\d)? s/);
+    await run();
+    assert.equal(server.writes, 2);
+  });
+
+  it("is written by the next run if the first has died, and then never again", async () => {
+    const { server, run } = await copied();
+    await run();
+    assert.deepEqual(server.issuers, { "": OLD, "team/": TEAM });
+    server.issuers = {};
+    assert.equal((await run()).result, "already-done");
+    assert.deepEqual(server.issuers, {});
+  });
+
+  it("does not keep the outage going if the token may not write it, but stops the stage until it is typed", async () => {
+    const { fixture, server, context, run } = await copied();
+    server.mayWrite = false;
+    const typed =
+      /bao write identity\/oidc\/config issuer=https:\/\/old\.example\.test\n +bao write -namespace=team\/ identity\/oidc\/config issuer=https:\/\/team/;
+    await unseal.act(context({ step: "unseal-0" }));
+    assert.match(fixture.said.join(), typed);
+    await refuses(run(), "F120", typed);
+    server.issuers = { "": OLD };
+    await refuses(run(), "F120", /token that may do so:\n +bao write -namespace=team/);
+    server.issuers = { "": OLD, "team/": TEAM };
+    assert.equal((await run()).result, "done");
+  });
+
+  it("does not replace one that somebody has set on Raft, and passes once that is accepted", async () => {
+    const { server, run } = await copied();
+    server.issuers = { "": NEW };
+    await refuses(run(), "F120", /somebody has set another one since/);
+    const { observed } = await run({ accepted: await offeredIds(run()) });
+    assert.deepEqual([server.issuers, observed["givenUp"]], [{ "": NEW, "team/": TEAM }, 1]);
+  });
+
+  for (const [what, recorded, expected] of [
+    ["set", {}, { "": NEW }],
+    ["changed or removed", { "": OLD, "team/": TEAM }, { "": NEW, "team/": "" }],
+  ] as const)
+    it(`is read from the old file storage if it was ${what} just before the stop`, async () => {
+      const { fixture, server, jobs, context, run } = await copied(recorded);
+      await unseal.act(context({ step: "unseal-0" }));
+      await fixture.done("fence-file-storage", { issuerFiles: "another digest" });
+      await run();
+      assert.deepEqual([server.issuers, jobs.length], [expected, 1]);
+    });
+
+  it("offers a way on if the old file storage cannot be read", async () => {
+    const { fixture, ends, run } = await copied({});
+    await fixture.done("fence-file-storage", { issuerFiles: "another digest" });
+    ends.log = () => '@result 24 {"problem":"no-space"}';
+    await refuses(run(), "F120", /not known whether it has the right issuer.*no room/s);
+    assert.equal((await run({ accepted: await offeredIds(run()) })).observed["isUnchecked"], true);
+  });
+
+  it("costs a store without an issuer no Job, no write and no record", async () => {
+    const { fixture, server, jobs, run } = await copied({});
+    await run();
+    const steps = (await fixture.context.journal.entries()).map(({ step }) => step);
+    assert.deepEqual([server.writes, jobs.length, steps.includes("issuer-record")], [0, 0, false]);
+  });
+
+  it("is left to the user if an earlier release has finished the cutover", async () => {
+    const { fixture, run } = await copied({});
+    await fixture.done("fence-file-storage");
+    await fixture.done("compare-cutover");
+    assert.equal((await run()).result, "already-done");
+  });
+
+  it("is refused before the stop if the journal has no room for all issuers", () =>
+    refuses(copied({ "": `https://${"a".repeat(100_000)}` }), "F120", /the journal has room for 100000/));
+});
+
+describe("the issuer of identity tokens in a rollback (F120)", () => {
+  const ROLLBACK = { step: "rollback-issuer" };
+
+  /** Copies the data back, which revives the issuers from before the cutover. */
+  async function copyBack(
+    { fixture, server }: Awaited<ReturnType<typeof copied>>,
+    facts: object = { kept: 7 },
+  ) {
+    await fixture.done("rollback-swap", { ...facts });
+    server.issuers = { "": OLD, "team/": TEAM };
+  }
+
+  it("is the one on Raft, also where it was removed there", async () => {
+    const store = await copied();
+    await store.run();
+    store.server.issuers = { "": NEW };
+    await recordRaftIssuers(store.context());
+    await copyBack(store);
+    await store.run(ROLLBACK);
+    assert.deepEqual(store.server.issuers, { "": NEW, "team/": "" });
+  });
+
+  it("is the one from before the cutover if that has never arrived on Raft", async () => {
+    const store = await copied();
+    await recordRaftIssuers(store.context());
+    await copyBack(store);
+    await store.run(ROLLBACK);
+    assert.deepEqual(store.server.issuers, { "": OLD, "team/": TEAM });
+  });
+
+  it("is not written into the old file storage", async () => {
+    const store = await copied();
+    store.server.issuers = { "": NEW };
+    await recordRaftIssuers(store.context());
+    await copyBack(store, {});
+    assert.deepEqual([(await store.run(ROLLBACK)).result, store.server.writes], ["already-done", 0]);
+  });
+
+  it("is reported as not known if Raft could not be asked", async () => {
+    const store = await copied();
+    await copyBack(store);
+    assert.equal((await store.run(ROLLBACK)).observed["isUnchecked"], true);
+    assert.match(store.fixture.said.join(), /could not be read.*write it again/s);
+  });
+});
