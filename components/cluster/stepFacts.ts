@@ -166,6 +166,8 @@ export interface NotCompared {
   entriesNotCompared: number;
   /** The number of items of which only the existence was compared. */
   byNameOnly: number;
+  /** True if that is because the store is large, and only a sample of each mount's secrets was read. */
+  sampled: boolean;
   mountsNotCompared: number;
   typesNotCompared: string;
 }

@@ -82,7 +82,7 @@ export const inventorySchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "if true, every item that is missing from the running server stops the run, even if a client may have deleted it; set it only if you freeze all writes. Migration methods other than migrate are always strict",
+      "if true, every item that is missing from the running server stops the run, even if a client may have deleted it; set it only if you freeze all writes. A large store is then compared completely, and not by a sample. Migration methods other than migrate are always strict",
     ),
   volatile: z
     .array(line)
@@ -98,7 +98,7 @@ export const inventorySchema = z.strictObject({
     .max(1000)
     .default([])
     .describe(
-      "ids of differences that somebody made on purpose after the program listed OpenBao's content, as printed by a failed comparison; an id stands for one item, or for a whole mount that was removed or emptied",
+      "ids of differences that somebody made on purpose after the program listed OpenBao's content, as printed by a failed comparison; an id stands for one item, for a whole mount that was removed or emptied, or for storage entries that would not open on Raft",
     ),
   namesFile: localPath
     .optional()

@@ -10,6 +10,9 @@ export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison & E
 /** Says what the items were compared on, in the sentence of a trial migration or a trial of a rollback. */
 export const ON_TRIAL_COPY = "on a trial copy";
 
+const SAMPLE_REASON =
+  ", because a large store is compared by its lists and a sample of each mount. The cutover verifies all their storage entries";
+
 /** Formats a number of items, such as "1 item" or "1,204 items". */
 export function formatItems(count: number): string {
   return `${count.toLocaleString("en")} ${count === 1 ? "item" : "items"}`;
@@ -80,7 +83,7 @@ export function notComparedSentence(counts: ComparisonCounts): string | undefine
       `the content of ${mounts} ${mounts === 1 ? "mount or path" : "mounts or paths"} (${clean(typesNotCompared, 300)})`,
     entriesNotCompared > 0 && `${formatItems(entriesNotCompared)} that could not be read`,
     byNameOnly > 0 &&
-      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist`,
+      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist${counts.sampled === true ? SAMPLE_REASON : ""}`,
   ].filter(Boolean);
   return parts.length === 0 ? undefined : `Not compared through the API: ${parts.join("; ")}.`;
 }

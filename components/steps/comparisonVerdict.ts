@@ -49,6 +49,8 @@ export function acceptIds({ input }: Pick<StepContext, "input">, ids: readonly s
 export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
   /** A clause that tells the user what is still intact if the comparison fails. */
   readonly stillIntact: string;
+  /** True if the earlier inventory has the values of only a sample of the secrets. @default false */
+  readonly isSampled?: boolean;
   /** Makes a strict comparison refuse the changes that only an administrator can make, too. @default false */
   readonly refusesChanges?: boolean;
 }
@@ -61,7 +63,7 @@ export function judgeLiveServer(
   ctx: StepContext,
   before: Inventory,
   after: Inventory,
-  { stillIntact, refusesChanges, ...allowed }: VerdictOptions,
+  { stillIntact, isSampled, refusesChanges, ...allowed }: VerdictOptions,
 ): ComparisonFacts {
   const options = { ...allowed, accepted: ctx.input.accepted };
   const comparison = compareInventory(before, after, options);
@@ -69,7 +71,7 @@ export function judgeLiveServer(
   const isStrict = options.inUse !== true;
   const warnings = decreaseWarnings(comparison);
   for (const line of [...(isStrict ? differenceLines(comparison) : []), ...warnings]) ctx.log(line);
-  const facts = comparisonFacts(comparison);
+  const facts = { ...comparisonFacts(comparison), ...(isSampled === true && { sampled: true }) };
   concludeComparison(ctx, facts, {
     judge() {
       if (isStrict) assertNothingLost(comparison, stillIntact);

@@ -165,6 +165,8 @@ export function compareStep(
       return judgeLiveServer(ctx, before, after, {
         volatile,
         inUse,
+        isSampled:
+          label === "cutover" && (await ctx.journal.done("trial-cutover"))?.observed.sampled === true,
         refusesChanges: at === "cutover",
         stillIntact: later === undefined ? "the old store is untouched" : "the key Secret is untouched",
       });
@@ -222,7 +224,7 @@ export async function takeInventoryFromLeader(
 export async function takeInventoryFromPod(
   ctx: StepContext,
   pod: string,
-  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName"> = {},
+  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> = {},
 ): Promise<Inventory> {
   const [key, rootToken, window] = await Promise.all([
     inventoryKey(ctx.kube, ctx.input.namespace),
@@ -238,6 +240,7 @@ export async function takeInventoryFromPod(
   const pacing: Pacing = {
     limitSeconds: ctx.input.copyTimeoutSeconds,
     readsValuesLater: options.namesOnly === true && ctx.input.step.startsWith("inventory-"),
+    samplesLargeStore: ctx.input.strict !== true,
     // An estimate is no reason to fail, so an inventory that cannot be loaded counts as absent.
     loadEarlier: async () => {
       const load = (label: string) =>

@@ -1,7 +1,7 @@
 import type { OpenBao } from "../openBaoClient";
 import { Digester, digestOfEntries } from "./digester";
 import { InventoryReader } from "./inventoryReader";
-import { InventoryWalk, type ValuesToRead } from "./inventoryWalk";
+import { InventoryWalk, readsMostValues, type ValuesToRead } from "./inventoryWalk";
 import { EntryCollector } from "./entryCollector";
 import { readNamespace } from "./readNamespace";
 import { PacedTasks, type Pacing } from "./pacedTasks";
@@ -27,10 +27,12 @@ export interface InventoryOptions {
    */
   readonly namesOnly?: boolean;
   /**
-   * Reads only the names of the KV secrets that `before` lacks, because there is nothing to compare their
-   * values with. Such an inventory must not be saved. @default false
+   * Reads only the names of the KV secrets whose values `before` lacks, because there is nothing to compare them with. Such an
+   * inventory must not be saved. @default false
    */
   readonly addedByName?: boolean;
+  /** The names of the KV secrets whose values are read. It needs `before`. @default all */
+  readonly sample?: ReadonlySet<string> | undefined;
   /**
    * An earlier inventory of the same store. A version of a KV v2 secret never changes, so its digest is taken from there.
    * The result can only be the baseline of a later comparison, because it does not show that those versions are readable.
@@ -56,7 +58,8 @@ export async function takeInventory(
   const digester = new Digester(options.hmacKey);
   const collector = new EntryCollector(digester, options.progress);
   const reader = new InventoryReader(bao, token, options.seconds, options.window);
-  const tasks = new PacedTasks(reader, options);
+  const values = valuesToRead(options);
+  const tasks = new PacedTasks(reader, { ...options, namesOnly: !readsMostValues(values) });
   const probes = options.before && probesOf(options.before);
   // Digests can only be compared within one format, and an earlier release may have stored the earlier inventory.
   const format = options.before === undefined ? 2 : options.before.format;
@@ -64,16 +67,7 @@ export async function takeInventory(
   const known = new Map(
     versionsFrom?.keyId === digester.keyId() ? versionsFrom.entries.map((one) => [one.name, one]) : [],
   );
-  const walk = new InventoryWalk(
-    reader,
-    digester,
-    collector,
-    tasks,
-    probes,
-    valuesToRead(options),
-    format,
-    known,
-  );
+  const walk = new InventoryWalk(reader, digester, collector, tasks, probes, values, format, known);
   tasks.push(() => readNamespace(walk));
   await tasks.drain(reader.window);
   const inventory: Inventory = { ...(format && { format }), ...collector.inventory() };
@@ -81,10 +75,13 @@ export async function takeInventory(
   return inventory;
 }
 
-function valuesToRead({ namesOnly, addedByName, before }: InventoryOptions): ValuesToRead {
+function valuesToRead({ namesOnly, addedByName, sample, before }: InventoryOptions): ValuesToRead {
   if (namesOnly === true) return "none";
-  if (addedByName !== true || before === undefined) return "all";
-  return new Set(before.entries.filter((entry) => isSecret(entry)).map(({ name }) => name));
+  if ((addedByName !== true && sample === undefined) || before === undefined) return "all";
+  const secrets = before.entries.filter(isSecret);
+  const names =
+    sample ?? new Set(secrets.filter(({ digests }) => digests.length > 0).map(({ name }) => name));
+  return { names, areFew: 2 * names.size < secrets.length };
 }
 
 /**

@@ -13,7 +13,11 @@ export interface Place {
 }
 
 /** The KV secrets whose values are read: all, none, or those with these names. The others are only listed. */
-export type ValuesToRead = "all" | "none" | ReadonlySet<string>;
+export type ValuesToRead = "all" | "none" | { readonly names: ReadonlySet<string>; readonly areFew: boolean };
+
+export function readsMostValues(values: ValuesToRead): boolean {
+  return typeof values === "string" ? values === "all" : !values.areFew;
+}
 
 /**
  * The context for reading one namespace. The reader functions use it to send requests, queue further reads
@@ -45,7 +49,9 @@ export class InventoryWalk {
   }
 
   readsValueOf(secret: Place): boolean {
-    return typeof this.values === "string" ? this.values === "all" : this.values.has(this.nameOf(secret));
+    return typeof this.values === "string"
+      ? this.values === "all"
+      : this.values.names.has(this.nameOf(secret));
   }
 
   /** Returns the known digests of a KV v2 secret. A secret that was deleted and created again has another creation time. */

@@ -4,6 +4,7 @@ import { backlogReporter, reportForecast, type EstimateLog } from "../quota/read
 import type { Inventory } from "./entries";
 import { expectedRequests } from "./expectedRequests";
 import type { InventoryReader } from "./inventoryReader";
+import { isLargeStore } from "./sample";
 import { TaskStack, type Task } from "./taskStack";
 
 /** Bounds the memory of the requests that wait for their turn. */
@@ -17,6 +18,8 @@ export interface Pacing {
   readonly limitSeconds?: number;
   /** True if a later step will read the values of the secrets that this inventory only lists. */
   readonly readsValuesLater?: boolean;
+  /** True if that step reads only a sample of a large store. */
+  readonly samplesLargeStore?: boolean;
   readonly log?: EstimateLog;
 }
 
@@ -72,8 +75,9 @@ export class PacedTasks extends TaskStack {
    * @throws Error if that reading would exceed the time limit
    */
   forecast(listed: Inventory): void {
-    const { readsValuesLater, limitSeconds = Infinity, log } = this.options.pacing ?? {};
+    const { readsValuesLater, samplesLargeStore, limitSeconds = Infinity, log } = this.options.pacing ?? {};
     if (this.rules === undefined || readsValuesLater !== true) return;
+    if (samplesLargeStore === true && isLargeStore(listed)) return;
     // Only the earlier inventory can show how many versions a secret has.
     const known = new Map(this.earlier?.entries.map((item) => [item.id, item]));
     const expected = expectedRequests(listed.entries.map((item) => known.get(item.id) ?? item));

@@ -1,6 +1,6 @@
 import { encodeSegment } from "../openBaoClient";
 import { objectIn, type JsonObject, type Listing } from "./inventoryReader";
-import type { InventoryWalk, Place } from "./inventoryWalk";
+import { readsMostValues, type InventoryWalk, type Place } from "./inventoryWalk";
 import { without } from "./settledFields";
 
 const PAGE = 1000;
@@ -28,8 +28,8 @@ export function readKv1(walk: InventoryWalk, mount: string): void {
 export function readKv2(walk: InventoryWalk, mount: string): void {
   walk.later(() => walk.noteRead({ kind: "engine-item", mount, path: "config" }));
   // Try detailed-metadata/ first. A single damaged entry makes that whole listing fail, so the fallback is
-  // metadata/, which returns only names.
-  const detailed = walk.values === "none" ? [] : [`${mount}detailed-metadata/`];
+  // metadata/, which returns only names. It is also much faster if few of the secrets are read.
+  const detailed = readsMostValues(walk.values) ? [`${mount}detailed-metadata/`] : [];
   readFolder(walk, { kind: "kv2", mount, listings: [...detailed, `${mount}metadata/`] }, "");
 }
 

@@ -1,5 +1,6 @@
 // Examines what clients have written since the last trial migration, if that trial still counts.
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
+import type { Inventory } from "../../openbao/inventory/entries";
 import { countUnreadable } from "../../openbao/inventory/inventory";
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import type { Facts, StepContext } from "../../run/step";
@@ -7,7 +8,7 @@ import { readControl } from "../../server/trialRun";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { explainForbidden } from "./entryProof";
 import { warnOfRestart } from "./liveDifferences";
-import { loadLiveInventory, planReading } from "./trialReading";
+import { chooseSample, loadLiveInventory, planReading } from "./trialReading";
 
 /**
  * Looks for new entries that would not open on Raft, and adds the digests of the secrets to the inventory, which has only
@@ -30,17 +31,28 @@ async function examineLiveServer(
 ): Promise<Facts<"trial"> | undefined> {
   if (trial.opened === undefined) return undefined;
   const { before, label } = await loadLiveInventory(ctx);
-  const read = withValues(before, await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before }));
+  const sample = chooseSample(ctx, before);
+  if (sample !== undefined) for (const name of await newKv1Secrets(ctx, before)) sample.add(name);
+  const read = withValues(
+    before,
+    await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before, sample }),
+  );
   if (countUnreadable(read) > (trial.unreadable ?? 0)) return undefined;
   await saveInventory(ctx.kube, ctx.input.namespace, label, read);
-  return {};
+  return { sampled: sample !== undefined };
+}
+
+/** Returns the secrets whose names may not open, and which the trial has not seen. KV v2 has no such names. */
+async function newKv1Secrets({ kube, input }: StepContext, { entries }: Inventory): Promise<string[]> {
+  const tried = new Set((await loadInventory(kube, input.namespace, "backup"))?.entries.map(({ id }) => id));
+  return entries.filter(({ kind, id }) => kind === "kv1" && !tried.has(id)).map(({ name }) => name);
 }
 
 /** Opens the entries of a new copy on file storage, and reads there the secrets that may have changed since the trial. */
 async function examineControl(ctx: StepContext): Promise<Facts<"trial"> | undefined> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const { options, prover, allowed } = await planReading(
+  const { options, prover, sampled, allowed } = await planReading(
     ctx,
     before,
     await loadInventory(kube, input.namespace, "backup"),
@@ -52,5 +64,5 @@ async function examineControl(ctx: StepContext): Promise<Facts<"trial"> | undefi
   const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
   const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
   await saveInventory(kube, input.namespace, label, withValues(before, values));
-  return { ...proof, changedByRestart };
+  return { ...proof, sampled, changedByRestart };
 }

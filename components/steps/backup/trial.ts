@@ -130,7 +130,7 @@ async function nameRecordedChanges(ctx: StepContext, { changedByRestart }: Facts
 async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
-  const [{ options, prover, allowed, omitted }, raftConfig] = await Promise.all([
+  const [{ options, prover, sampled, allowed, omitted }, raftConfig] = await Promise.all([
     planReading(ctx, before),
     expectedRaftConfig(ctx),
   ]);
@@ -151,6 +151,7 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
     compared: equal + newer.length + damaged.length,
     lost: damaged.length,
     byNameOnly,
+    sampled,
     excused: excused.length,
     entriesNotCompared: notCompared.entries.length,
     ...mountsNotCompared([...notCompared.mounts, ...omitted]),

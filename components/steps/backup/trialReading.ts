@@ -3,9 +3,10 @@ import { pulumi as pulumiCommand } from "../../config/commands";
 import { NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
 import type { CompareOptions } from "../../openbao/inventory/compareInventory";
 import type { Inventory } from "../../openbao/inventory/entries";
-import { takeInventory } from "../../openbao/inventory/inventory";
+import { isSecret, takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
 import { windowFor } from "../../openbao/inventory/readWindow";
+import { isLargeStore, sampleOf } from "../../openbao/inventory/sample";
 import { mountsOfCopy } from "../../openbao/passiveEngines";
 import { mountsToUnload } from "../../openbao/storageEntries/cleanNames";
 import { Refused, type StepContext } from "../../run/step";
@@ -17,6 +18,8 @@ interface Reading {
   readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read" | "open" | "unloaded">;
   /** Has the result once the test servers have run. */
   readonly prover: EntryProver;
+  /** True if only a sample of the secrets is read. */
+  readonly sampled: boolean;
   /** The differences between a copy and the live server that are no fault. */
   readonly allowed: CompareOptions;
   /** The mounts whose data a copy lacks. */
@@ -37,8 +40,10 @@ export async function planReading(
   ]);
   const mounts = await mountsOfCopy(ctx.bao(`${input.release}-0`), token);
   const prover = new EntryProver(ctx, mounts.all);
+  const sample = chooseSample(ctx, before);
   return {
     prover,
+    sampled: sample !== undefined,
     options: {
       quiet: mounts.quiet,
       unloaded: mountsToUnload(mounts.all),
@@ -49,12 +54,20 @@ export async function planReading(
           hmacKey,
           before,
           versionsFrom,
+          sample,
           window: await windowFor(kube, input.namespace, bao.where),
         }),
     },
     allowed: { volatile: [...input.volatile, ...mounts.asleep, ...NOT_ON_COPIES], accepted: input.accepted },
     omitted: mounts.described,
   };
+}
+
+/** Returns the names of the secrets whose values are compared, or undefined if all are. */
+export function chooseSample({ input }: StepContext, listing: Inventory): Set<string> | undefined {
+  return input.strict !== true && isLargeStore(listing)
+    ? sampleOf(listing.entries.filter(isSecret))
+    : undefined;
 }
 
 export function inventoryLabel(step: string): string {

@@ -13,6 +13,7 @@ import { listMounts } from "../../openbao/passiveEngines";
 import {
   compareInventory,
   differenceNames,
+  shownId,
   TOKENS,
   type Difference,
 } from "../../openbao/inventory/compareInventory";
@@ -106,9 +107,11 @@ function countLeftBehind(
   now: Inventory,
 ): Facts<"rollback-compare">["leftBehind"] {
   const sinceStop = compareInventory(before, onRaft, { volatile: [] });
-  const written = new Set(
-    [...differences(sinceStop), ...sinceStop.newer, ...sinceStop.added].map(({ id }) => id),
-  );
+  const written = new Set([
+    ...[...differences(sinceStop), ...sinceStop.newer, ...sinceStop.added].map(({ id }) => id),
+    // Outside the sample of a large store, the values from before the stop are not known.
+    ...before.entries.filter(({ digests }) => digests.length === 0).map(shownId),
+  ]);
   const count = (found: readonly Difference[]) => found.filter(({ id }) => written.has(id)).length;
   const { lost, regressed, changed, newer, added } = compareInventory(onRaft, now, { volatile: [] });
   return {

@@ -30,11 +30,15 @@ const NS = "/api/v1/namespaces/openbao";
 const inMemory = (job: V1Job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"');
 
 /** A server whose content is listed, and Jobs whose copies have the content of `raft` or `file`. */
-async function listed({ hasPlugin = true } = {}) {
+async function listed({ hasPlugin = true, more = {} } = {}) {
   const fixture = await new StepFixture("trial").rendered("file").provenKey();
   await fixture.done("file-copy", { entries: 10, bytes: 1000 });
   const { kube, said } = fixture;
-  const content = (): ModelContent => ({ ...modelContent(), hasPlugin });
+  const content = (): ModelContent => ({
+    ...modelContent(),
+    hasPlugin,
+    kv1: { ...modelContent().kv1, ...more },
+  });
   const [live, raft, file] = [content(), content(), content()];
   const plugins: ModelContent = { ...content(), raw: {} };
   const hmacKey = await inventoryKey(kube, "openbao");
@@ -266,6 +270,42 @@ describe("the trial of stage cutover", () => {
     const { jobs, again } = await afterTrial(PEOPLE, { opened: undefined });
     const { reused, opened } = await again();
     assert.deepEqual([jobs.length, reused, opened], [2, undefined, 1]);
+  });
+});
+
+describe("the trial of a large store", () => {
+  const more = Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`many/${n}`, { n }]));
+
+  it("compares the values of a sample of each mount, says so, and leaves that sample to the later comparisons", async () => {
+    const { fixture, kube, live, said, run } = await listed({ more });
+    const { sampled, byNameOnly } = await run();
+    assert.deepEqual([sampled, byNameOnly], [true, 10_002 - 100]);
+    assert.match(said.join(), /9,902 items that were only checked to exist, because a large store/);
+    const before = (await loadInventory(kube, "openbao", "backup"))!;
+    assert.equal(
+      before.entries.filter(({ kind, digests }) => kind === "kv2" && digests.length > 0).length,
+      2,
+    );
+    const server = new ModelOpenBao(live);
+    await takeInventory(server, "token", {
+      hmacKey: await inventoryKey(fixture.kube, "openbao"),
+      before,
+      addedByName: true,
+    });
+    assert.equal(server.requests.filter((one) => one.startsWith("GET /v1/old/")).length, 100);
+  });
+
+  it("still refuses a secret that is missing from the lists, and a mount whose values differ", async () => {
+    const { raft, run } = await listed({ more });
+    delete raft.kv1["many/7"];
+    await refuses(run(), "F23", /had 1 item missing or different/);
+    raft.kv1 = Object.fromEntries([...Object.keys(raft.kv1), "many/7"].map((name) => [name, { n: "other" }]));
+    await refuses(run(), "F23", /had 100 items missing or different/);
+  });
+
+  it("compares every value with inventory.strict", async () => {
+    const { sampled, byNameOnly } = await (await listed({ more })).run({ strict: true });
+    assert.deepEqual([sampled, byNameOnly], [false, 0]);
   });
 });
 
