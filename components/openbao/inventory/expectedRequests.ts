@@ -1,8 +1,11 @@
 import type { RequestPath } from "../quota/quotaRules";
 import type { EntryNote } from "./entries";
+import { isSettingsItem } from "./readCollections";
 
 /** The requests in each namespace that yield no item of their own, such as the listing of its policies. */
-const FIXED_REQUESTS = { "sys/": 8, "identity/": 12, "auth/token/": 1 };
+const FIXED_REQUESTS = { "sys/": 6, "identity/": 12, "auth/token/": 1 };
+/** The requests for the settings below sys/ that only the root namespace has. */
+const ROOT_REQUESTS = 8;
 
 /**
  * Predicts the requests of an inventory from the items of an earlier one, to estimate how long it takes under
@@ -16,6 +19,7 @@ export function* expectedRequests(items: readonly EntryNote[], namesOnly = false
   for (const namespace of innermostFirst)
     for (const [path, count] of Object.entries(FIXED_REQUESTS))
       yield* Array<RequestPath>(count).fill({ namespace, path });
+  yield* Array<RequestPath>(ROOT_REQUESTS).fill({ namespace: "", path: "sys/" });
   const folders = new Set<string>();
   for (const item of items) {
     const namespace = innermostFirst.find((one) => item.mount.startsWith(one))!;
@@ -27,6 +31,8 @@ export function* expectedRequests(items: readonly EntryNote[], namesOnly = false
 /** @param folders the KV folders whose listings have been counted */
 function* pathsOf(item: EntryNote, namesOnly: boolean, folders: Set<string>): Generator<string> {
   const { kind, mount, name, digests, probe } = item;
+  // Such an item was read from the path of the item that has its name, and that item is counted.
+  if (kind === "engine-item" && isSettingsItem(name.slice(mount.length))) return;
   if (kind !== "kv1" && kind !== "kv2") {
     yield name;
     if (probe !== undefined) yield `${mount}decrypt/`;

@@ -1,6 +1,7 @@
 import { objectIn, type JsonObject, type Reading } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import type { EntryKind } from "./entries";
+import { NOT_SET, queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
 import { normaliseSettings, without } from "./settledFields";
 import { probeKey } from "./transitProbe";
 
@@ -16,6 +17,13 @@ interface Collection {
    * differ between nodes.
    */
   readonly drop?: readonly string[];
+  /**
+   * True if the settings of each name are recorded as a second item, `NAME/settings`. Stored inventories have these items
+   * by name only, and their digests must stay the same. It is only used without `item`.
+   */
+  readonly hasSettingsItem?: boolean;
+  /** True if the collection is reported as not compared when the token may not read it. */
+  readonly isOptional?: boolean;
 }
 
 interface Shape {
@@ -25,17 +33,42 @@ interface Shape {
    * True if the server tests the settings before it returns them, by contacting an issuer or reading a file.
    */
   readonly triesSettings?: boolean;
+  /** Further configuration paths, which are reported as not compared when the token may not read them. */
+  readonly optionalSettings?: readonly OptionalSetting[];
+  /** Configuration paths that the server never returns. They are always reported as not compared. */
+  readonly writeOnly?: readonly string[];
   readonly collections?: readonly Collection[];
 }
 
 const simpleCollection = (list: string): Collection => ({ list, item: `${list}/` });
+const optionalCollection = (list: string): Collection => ({ ...simpleCollection(list), isOptional: true });
 
-const JWT: Shape = { settings: ["config"], triesSettings: true, collections: [simpleCollection("role")] };
+const JWT: Shape = {
+  settings: ["config"],
+  triesSettings: true,
+  collections: [simpleCollection("role"), optionalCollection("cel/role")],
+};
+
+/** The field of a static role that changes whenever the server rotates its password. */
+const CHANGED_BY_ROTATION = ["last_vault_rotation"];
+
+const LDAP_ENGINE: Shape = {
+  optionalSettings: [{ path: "config", drop: ["last_bind_password_rotation"] }],
+  collections: [
+    optionalCollection("role"),
+    { ...optionalCollection("static-role"), drop: CHANGED_BY_ROTATION },
+    optionalCollection("library"),
+  ],
+};
 
 /** The paths that the content inventory reads for each supported type of auth method. */
 export const AUTH_SHAPES: Readonly<Record<string, Shape>> = {
   approle: { collections: [{ list: "role", item: "role/", also: ["role-id"] }] },
-  cert: { settings: ["config"], collections: [simpleCollection("certs")] },
+  // Only the names of CRLs are compared, because the server downloads those that have a URL again by itself.
+  cert: {
+    settings: ["config"],
+    collections: [simpleCollection("certs"), { list: "crls", isOptional: true }],
+  },
   jwt: JWT,
   kerberos: { settings: ["config", "config/ldap"], collections: [simpleCollection("groups")] },
   kubernetes: { settings: ["config"], collections: [simpleCollection("role")] },
@@ -51,17 +84,48 @@ export const AUTH_SHAPES: Readonly<Record<string, Shape>> = {
  * a lease. KV and transit have their own reader functions.
  */
 export const ENGINE_SHAPES: Readonly<Record<string, Shape>> = {
-  database: { collections: [{ list: "config" }, { list: "roles" }, { list: "static-roles" }] },
+  database: {
+    collections: [
+      { list: "config", hasSettingsItem: true },
+      { list: "roles", hasSettingsItem: true },
+      { list: "static-roles", hasSettingsItem: true, drop: CHANGED_BY_ROTATION },
+    ],
+  },
+  kubernetes: { optionalSettings: [{ path: "config" }], collections: [optionalCollection("roles")] },
+  ldap: LDAP_ENGINE,
+  openldap: LDAP_ENGINE,
   pki: {
     settings: ["config/issuers", "config/keys", "config/urls", "config/crl", "config/auto-tidy"],
+    optionalSettings: [
+      { path: "config/cluster", defaults: { path: "", aia_path: "" } },
+      {
+        path: "config/acme",
+        defaults: {
+          enabled: false,
+          allowed_issuers: ["*"],
+          allowed_roles: ["*"],
+          allow_role_ext_key_usage: false,
+          default_directory_policy: "sign-verbatim",
+          dns_resolver: "",
+          eab_policy: "not-required",
+        },
+      },
+    ],
     collections: [
       { list: "issuers", item: "issuer/" },
       { list: "keys", item: "key/" },
       simpleCollection("roles"),
+      optionalCollection("cel/roles"),
     ],
+  },
+  rabbitmq: {
+    optionalSettings: [{ path: "config/lease" }],
+    writeOnly: ["config/connection"],
+    collections: [optionalCollection("roles")],
   },
   ssh: {
     settings: ["config/ca"],
+    optionalSettings: [{ path: "config/zeroaddress" }],
     collections: [{ list: "issuers", item: "issuer/" }, simpleCollection("roles")],
   },
   totp: { collections: [simpleCollection("keys")] },
@@ -102,6 +166,8 @@ export const IDENTITY_SHAPE: Shape = {
 export function readShape(walk: InventoryWalk, kind: EntryKind, mount: string, shape: Shape): void {
   const read = shape.triesSettings === true ? readTriedSetting : readSetting;
   for (const path of shape.settings ?? []) walk.later(() => read(walk, { kind, mount, path }));
+  for (const setting of shape.optionalSettings ?? []) readOptionalSetting(walk, kind, mount, setting);
+  for (const path of shape.writeOnly ?? []) walk.leaveOut(`${mount}${path} (the server does not return it)`);
   for (const collection of shape.collections ?? []) readCollection(walk, kind, mount, collection);
 }
 
@@ -159,29 +225,45 @@ async function readTriedSetting(walk: InventoryWalk, place: Place): Promise<void
 }
 
 function noteSetting(walk: InventoryWalk, place: Place, { status, data }: Reading): void {
-  // Skip a setting that was never set (204, 400 or 404, depending on the mount type) or that this server
-  // version does not have (405).
-  if ([204, 400, 404, 405].includes(status)) return;
+  if (NOT_SET.includes(status)) return;
   if (status === 200) walk.noteContent(place, normaliseSettings(data));
   else walk.noteUnreadable(place);
 }
 
 function readCollection(walk: InventoryWalk, kind: EntryKind, mount: string, collection: Collection): void {
-  walk.later(async () => {
+  const queue = (read: () => Promise<void>): void =>
+    collection.isOptional === true
+      ? queueOptionalRead(walk, mount + collection.list, read)
+      : walk.later(read);
+  queue(async () => {
     for (const key of await listNames(walk, mount, collection.list, collection.item)) {
       if (collection.item === undefined) {
-        walk.noteContent({ kind, mount, path: `${collection.list}/${key}` }, null);
+        const place: Place = { kind, mount, path: `${collection.list}/${key}` };
+        walk.noteContent(place, null);
+        if (collection.hasSettingsItem === true) readSettingsItem(walk, place, collection);
         continue;
       }
       const path = collection.item + key;
-      walk.later(() =>
-        walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)),
-      );
+      queue(() => walk.noteRead({ kind, mount, path }, (data) => normaliseSettings(data, collection.drop)));
       for (const also of collection.also ?? []) {
-        walk.later(() => walk.noteRead({ kind, mount, path: `${path}/${also}` }, normaliseSettings));
+        queue(() => walk.noteRead({ kind, mount, path: `${path}/${also}` }, normaliseSettings));
       }
     }
   });
+}
+
+function readSettingsItem(walk: InventoryWalk, named: Place, { list, drop }: Collection): void {
+  queueOptionalRead(walk, named.mount + list, async () => {
+    const { status, data } = await walk.read(named.mount + named.path);
+    const place: Place = { ...named, path: `${named.path}/settings` };
+    if (status === 200) walk.noteContent(place, normaliseSettings(data, drop));
+    else if (status !== 404) walk.noteUnreadable(place);
+  });
+}
+
+/** Returns true if a path below a secrets engine is that of an item that `hasSettingsItem` adds. */
+export function isSettingsItem(path: string): boolean {
+  return /^(config|roles|static-roles)\/[^/]+\/settings$/.test(path);
 }
 
 async function listNames(

@@ -1,5 +1,6 @@
-import { objectIn, type JsonObject, TokenRefused } from "./inventoryReader";
+import { objectIn, type JsonObject } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
+import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
 import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections";
 import { readKv1, readKv2 } from "./readKv";
 import { normaliseSettings, without } from "./settledFields";
@@ -17,6 +18,27 @@ const MOUNT_SETTINGS = [
 /** The fields of a policy that change when it is written again with the same text. */
 const CHANGED_BY_REWRITE = ["modified", "version"];
 
+const KEY_ROTATION: OptionalSetting = {
+  path: "rotate/config",
+  defaults: { enabled: true, interval: 0, max_operations: 3_865_470_566 },
+};
+const QUOTA_SETTINGS: OptionalSetting = {
+  path: "quotas/config",
+  defaults: {
+    enable_rate_limit_audit_logging: false,
+    enable_rate_limit_response_headers: false,
+    rate_limit_exempt_paths: [
+      "sys/generate-recovery-token/attempt",
+      "sys/generate-recovery-token/update",
+      "sys/generate-root/attempt",
+      "sys/generate-root/update",
+      "sys/health",
+      "sys/seal-status",
+      "sys/unseal",
+    ],
+  },
+};
+
 /** Reads one namespace: its policies and other system settings, every mount, and its child namespaces. */
 export async function readNamespace(walk: InventoryWalk): Promise<void> {
   const mounts = await walk.need("sys/mounts");
@@ -28,6 +50,7 @@ export async function readNamespace(walk: InventoryWalk): Promise<void> {
   readSettings(walk);
   if (walk.namespace === "") {
     readNamed(walk, "quota", "quotas/rate-limit");
+    readOptionalSetting(walk, "quota", "sys/", QUOTA_SETTINGS);
     walk.later(() => readAudit(walk));
   }
   walk.later(async () => walk.tokens((await walk.list("auth/token/accessors")).keys.length));
@@ -129,19 +152,20 @@ async function readChildren(walk: InventoryWalk): Promise<void> {
  * continues.
  */
 function readSettings(walk: InventoryWalk): void {
-  queueOptionalRead(walk, "workflows/manage", (path) => readFolder(walk, `${path}/`));
+  queueSystemRead(walk, "workflows/manage", (path) => readFolder(walk, `${path}/`));
   if (walk.namespace !== "") return;
-  queueOptionalRead(walk, "config/cors", async (path) => {
+  readOptionalSetting(walk, "setting", "sys/", KEY_ROTATION);
+  queueSystemRead(walk, "config/cors", async (path) => {
     const { data } = await walk.read(`sys/${path}`);
     if (data["enabled"] === true) recordSetting(walk, path, data);
   });
-  queueOptionalRead(walk, "config/auditing/request-headers", async (path) => {
+  queueSystemRead(walk, "config/auditing/request-headers", async (path) => {
     const { data } = await walk.read(`sys/${path}`);
     for (const [name, header] of Object.entries(objectIn(data, "headers")))
       recordSetting(walk, `${path}/${name}`, header as JsonObject);
   });
-  queueOptionalRead(walk, "config/ui/headers", (path) => readFolder(walk, `${path}/`));
-  queueOptionalRead(walk, "plugins/catalog", async (path) => {
+  queueSystemRead(walk, "config/ui/headers", (path) => readFolder(walk, `${path}/`));
+  queueSystemRead(walk, "plugins/catalog", async (path) => {
     const { detailed } = (await walk.read(`sys/${path}`)).data;
     for (const plugin of Array.isArray(detailed) ? (detailed as JsonObject[]) : [])
       if (plugin["builtin"] === false) {
@@ -151,15 +175,8 @@ function readSettings(walk: InventoryWalk): void {
   });
 }
 
-function queueOptionalRead(walk: InventoryWalk, path: string, read: (path: string) => Promise<void>): void {
-  walk.later(async () => {
-    try {
-      await read(path);
-    } catch (error) {
-      if (!(error instanceof TokenRefused)) throw error;
-      walk.leaveOut(`sys/${path} (the token may not read it)`);
-    }
-  });
+function queueSystemRead(walk: InventoryWalk, path: string, read: (path: string) => Promise<void>): void {
+  queueOptionalRead(walk, `sys/${path}`, () => read(path));
 }
 
 /**

@@ -48,7 +48,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     const request =
       (server: OpenBao): OpenBao["request"] =>
       async (method, path, call) => {
-        if (path.startsWith("/v1/sys/rotate/")) throw new Error("killed");
+        if (path.startsWith("/v1/sys/rotate/root/")) throw new Error("killed");
         if (method === "PUT" && path.endsWith(POLICY)) content.policies[POLICY] = "path {}";
         else if (!/^\/v1\/auth\/token\/(revoke|create)$/.test(path))
           return server.request(method, path, call);

@@ -1,0 +1,60 @@
+// Reads what the inventory can do without. Earlier releases did not read these paths, so a token that was enough for them
+// may be refused here.
+import type { EntryKind } from "./entries";
+import { canonicalJson } from "./digester";
+import { TokenRefused, type JsonObject } from "./inventoryReader";
+import type { InventoryWalk } from "./inventoryWalk";
+import { normaliseSettings } from "./settledFields";
+
+export interface OptionalSetting {
+  /** The path below the mount. */
+  readonly path: string;
+  /**
+   * What the server returns if the setting was never written. While these fields have these values, the setting is no item,
+   * because a migration that starts with an empty store (reseed) would otherwise have to list it in its config.
+   */
+  readonly defaults?: JsonObject;
+  /** Fields to leave out of the digest, because they change on their own. */
+  readonly drop?: readonly string[];
+}
+
+/** The statuses of a setting that was never set (204, 400 or 404), or that this server version does not have (405). */
+export const NOT_SET: readonly number[] = [204, 400, 404, 405];
+
+/**
+ * Queues a read. If the token is refused, `path` is reported as not compared, and the inventory continues.
+ * @param path a path that messages may show, so it must not contain the name of an item
+ */
+export function queueOptionalRead(walk: InventoryWalk, path: string, read: () => Promise<void>): void {
+  walk.later(async () => {
+    try {
+      await read();
+    } catch (error) {
+      if (!(error instanceof TokenRefused)) throw error;
+      walk.leaveOut(`${path} (the token may not read it)`);
+    }
+  });
+}
+
+export function readOptionalSetting(
+  walk: InventoryWalk,
+  kind: EntryKind,
+  mount: string,
+  { path, defaults, drop }: OptionalSetting,
+): void {
+  queueOptionalRead(walk, mount + path, async () => {
+    const { status, data } = await walk.read(mount + path);
+    if (NOT_SET.includes(status)) return;
+    if (status !== 200) return walk.noteUnreadable({ kind, mount, path });
+    const settings = normaliseSettings(data, drop);
+    if (defaults === undefined || !hasDefaults(settings, defaults))
+      walk.noteContent({ kind, mount, path }, settings);
+  });
+}
+
+/** Fields that `defaults` does not name are ignored, because a newer server may have more of them. */
+function hasDefaults(settings: JsonObject, defaults: JsonObject): boolean {
+  return Object.entries(normaliseSettings(defaults)).every(
+    ([field, value]) => canonicalJson(settings[field]) === canonicalJson(value),
+  );
+}

@@ -1,0 +1,129 @@
+import assert from "node:assert/strict";
+import { differenceNames } from "../../../../components/openbao/inventory/compareInventory";
+import type { Inventory } from "../../../../components/openbao/inventory/entries";
+import { expectedRequests } from "../../../../components/openbao/inventory/expectedRequests";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
+
+const mounts = (...types: string[]): object =>
+  Object.fromEntries(types.map((type) => [`${type}/`, { type, uuid: type, accessor: type }]));
+
+/** Each of these paths is read for an item that earlier releases did not have. */
+const SETTINGS: Readonly<Record<string, object>> = {
+  "auth/jwt/cel/role/one": { message: "no" },
+  "database/config/one": { allowed_roles: ["*"] },
+  "database/roles/one": { default_ttl: 60 },
+  "database/static-roles/one": { username: "app", last_vault_rotation: "2020" },
+  "kubernetes/config": { kubernetes_host: "https://cluster.test" },
+  "kubernetes/roles/one": { service_account_name: "app" },
+  "ldap/config": { binddn: "cn=bao", last_bind_password_rotation: "2020" },
+  "ldap/library/one": { service_account_names: ["app"] },
+  "ldap/role/one": { default_ttl: 60 },
+  "ldap/static-role/one": { username: "app", last_vault_rotation: "2020" },
+  "openldap/config": { binddn: "cn=bao" },
+  "pki/cel/roles/one": { name: "one" },
+  "pki/config/acme": { enabled: true },
+  "pki/config/cluster": { path: "https://pki.test", aia_path: "" },
+  "rabbitmq/config/lease": { ttl: 60 },
+  "rabbitmq/roles/one": { tags: "app" },
+  "ssh/config/zeroaddress": { roles: ["one"] },
+  "sys/quotas/config": { enable_rate_limit_audit_logging: true },
+  "sys/rotate/config": { enabled: true, interval: "24h0m0s", max_operations: 3_865_470_566 },
+};
+
+function serverWith(settings: Readonly<Record<string, object>>): ModelOpenBao {
+  const more: Record<string, object> = {
+    "GET sys/mounts": mounts("database", "kubernetes", "ldap", "openldap", "pki", "rabbitmq", "ssh"),
+    "GET sys/auth": mounts("cert", "jwt"),
+    "LIST auth/cert/crls": { keys: ["one"] },
+  };
+  for (const [path, data] of Object.entries(settings)) {
+    more[`GET ${path}`] = data;
+    if (path.endsWith("/one")) more[`LIST ${path.slice(0, -"/one".length)}`] = { keys: ["one"] };
+  }
+  return new ModelOpenBao({ ...modelContent(), policies: {}, more });
+}
+
+function take(bao: ModelOpenBao): Promise<Inventory> {
+  return takeInventory(bao, "token", { hmacKey: Buffer.alloc(32, 1) });
+}
+
+/** Returns the names of the items that differ between SETTINGS and `other`. */
+async function differingItems(other: ModelOpenBao): Promise<string[]> {
+  const lines = differenceNames(await take(serverWith(SETTINGS)), await take(other), { volatile: [] });
+  return lines.flatMap((line) => /^(?!not compared).*?"(.*)"/.exec(line)?.[1] ?? []);
+}
+
+const itemOf = (path: string): string => (path.startsWith("database/") ? `${path}/settings` : path);
+
+describe("the settings of engines and of the server in an inventory", () => {
+  for (const [path, data] of Object.entries(SETTINGS)) {
+    it(`shows a change of ${path}`, async () => {
+      const changed = serverWith({ ...SETTINGS, [path]: { ...data, another: "value" } });
+      assert.deepEqual(await differingItems(changed), [itemOf(path)]);
+    });
+
+    it(`reports ${path} as not compared if the token may not read it, without the item's name`, async () => {
+      const bao = serverWith(SETTINGS);
+      bao.planted.set(path, 403);
+      const { notCompared } = await take(bao);
+      assert.ok(notCompared.includes(`${path.replace(/\/one$/, "")} (the token may not read it)`));
+    });
+  }
+
+  it("does without an optional collection that the token may not list", async () => {
+    const bao = serverWith(SETTINGS);
+    bao.planted.set("auth/cert/crls", 403);
+    assert.ok((await take(bao)).notCompared.includes("auth/cert/crls (the token may not read it)"));
+    assert.deepEqual(await differingItems(bao), ["auth/cert/crls/one"]);
+  });
+
+  it("marks a setting that fails to be read", async () => {
+    const bao = serverWith(SETTINGS);
+    bao.planted.set("kubernetes/config", 412).set("database/roles/one", 412);
+    const unreadable = (await take(bao)).entries.filter(({ digests }) => digests.includes("u"));
+    assert.deepEqual(unreadable.map(({ name }) => name).sort(), [
+      "database/roles/one/settings",
+      "kubernetes/config",
+    ]);
+  });
+
+  it("ignores the rotation of a password", async () => {
+    const rotated = JSON.parse(JSON.stringify(SETTINGS).replaceAll("2020", "2021")) as typeof SETTINGS;
+    assert.deepEqual(await differingItems(serverWith(rotated)), []);
+  });
+
+  it("has no item for a setting with its defaults, even if a newer server adds a field (I48)", async () => {
+    const defaults = { enabled: true, interval: 0, max_operations: 3_865_470_566, newer: true };
+    const { entries } = await take(serverWith({ "sys/rotate/config": defaults }));
+    assert.deepEqual(
+      entries.filter(({ kind }) => kind === "setting"),
+      [],
+    );
+  });
+
+  it("keeps the digest that stored inventories have for the name of a database role", async () => {
+    const { entries } = await take(serverWith(SETTINGS));
+    assert.deepEqual(entries.find(({ name }) => name === "database/roles/one")?.digests, [
+      "c:SVMn_B8MY64WT0R3h9sy0Q",
+    ]);
+  });
+});
+
+describe("the requests that are expected for an inventory", () => {
+  it("are as many below sys/ as a server without mounts gets", async () => {
+    const bao = new ModelOpenBao({ ...modelContent(), policies: {}, more: { "GET sys/mounts": {} } });
+    const expected = [...expectedRequests((await take(bao)).entries)].filter(({ path }) => path === "sys/");
+    // The quotas are also listed once before the inventory begins.
+    assert.equal(expected.length, bao.requests.filter((one) => one.includes("/v1/sys/")).length - 1);
+  });
+
+  it("have one read for the name and the settings of a database role", async () => {
+    const { entries } = await take(serverWith(SETTINGS));
+    const paths = [...expectedRequests(entries)].map(({ path }) => path);
+    assert.deepEqual(
+      paths.filter((path) => path.startsWith("database/roles/")),
+      ["database/roles/one"],
+    );
+  });
+});
