@@ -44,7 +44,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
   {
     name: "file-or-raft",
     from: "--long",
-    command: mocha("test/contract/fileOrRaft/differences.test.ts", ...IN_MEMORY),
+    command: mocha("test/contract/fileOrRaft/@(differences|survey).test.ts", ...IN_MEMORY),
   },
   { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
   { name: "file-or-raft-races", from: "--all", command: mocha("test/contract/fileOrRaft/races.test.ts") },

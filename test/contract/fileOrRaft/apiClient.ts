@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { request, type IncomingMessage, type RequestOptions } from "node:http";
+import { request, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from "node:http";
 import { text } from "node:stream/consumers";
 import { until } from "../../../components/run/until";
 
@@ -10,6 +10,7 @@ export const NO_ANSWER = 0;
 export interface Reply {
   readonly status: number;
   readonly body: unknown;
+  readonly headers?: IncomingHttpHeaders;
 }
 
 type Options = Pick<RequestOptions, "signal" | "localAddress"> & { headers?: Record<string, string> };
@@ -41,7 +42,8 @@ export class ApiClient {
     try {
       const [response] = (await once(sent.end(JSON.stringify(body)), "response")) as [IncomingMessage];
       const content = await text(response);
-      return { status: response.statusCode!, body: content.startsWith("{") ? JSON.parse(content) : content };
+      const parsed: unknown = content.startsWith("{") ? JSON.parse(content) : content;
+      return { status: response.statusCode!, body: parsed, headers: response.headers };
     } catch (error) {
       return { status: NO_ANSWER, body: String(error) };
     }

@@ -1,0 +1,229 @@
+// Compares everything that OpenBao's OpenAPI document lists as readable: on file storage, after the Jobs' copy to Raft, and
+// after their way back. BAO=PATH tests another binary.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { textAt } from "../../../components/cluster/fields";
+import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { unfitKeys } from "../../../components/openbao/fileStorageNames";
+import { differenceNames } from "../../../components/openbao/inventory/compareInventory";
+import { ISSUER } from "./survey/fillIdentity";
+import { enableEverything, fillStore, NAMESPACES, startServices } from "./survey/fillStore";
+import { isIn, NOT_IN_INVENTORY, NOT_READ } from "./survey/pathTables";
+import { readEverything, type Survey } from "./survey/readEverything";
+import { raftKeys, unreadableKeys } from "./survey/storageEntries";
+import { SurveyedServer } from "./survey/surveyedServer";
+import { takeWatchedInventory, type WatchedInventory } from "./survey/watchedInventory";
+
+type Reading = Survey & WatchedInventory;
+
+const inEachNamespace = (...paths: string[]): string[] =>
+  NAMESPACES.flatMap((namespace) => paths.map((path) => namespace + path)).sort();
+
+/** The scripts alone lose the issuer of identity tokens, because its storage key ends in a slash. */
+const ISSUER_REQUESTS = inEachNamespace(
+  "identity/oidc/config",
+  "identity/oidc/.well-known/openid-configuration",
+).map((path) => `GET ${path}`);
+
+/** Returns the requests that only one of the surveys has, or whose answers differ. */
+function differences({ answers: before }: Survey, { answers: after }: Survey): string[] {
+  const requests = new Set([...before.keys(), ...after.keys()]);
+  return [...requests].filter((one) => !isDeepStrictEqual(before.get(one), after.get(one))).sort();
+}
+
+function issuers({ answers }: Survey): unknown[] {
+  return inEachNamespace("identity/oidc/config").map((path) =>
+    textAt(answers.get(`GET ${path}`), "content", "issuer"),
+  );
+}
+
+/** Describes the items that differ, apart from the issuer. */
+function inventoryDifferences(before: Reading, after: Reading): string[] {
+  return differenceNames(before.inventory, after.inventory, { volatile: [] }).filter(
+    (line) => !/^not compared|identity\/oidc\/config"/.test(line),
+  );
+}
+
+describe("everything that the real OpenBao can read, on file storage, on Raft and after the way back", function () {
+  this.timeout(600_000);
+  const server = new SurveyedServer();
+  /** The server with every engine and auth method, before any of them is filled. */
+  let blank: Reading;
+  let onFile: Reading;
+  let onRaft: Reading;
+  /** The server on Raft after a second round of writes. */
+  let rewritten: Reading;
+  let back: Reading;
+  let unreadableOnRaft: readonly string[];
+  let keysOnRaft: readonly string[];
+  /** The status of the delta CRL before and after a restart. */
+  const deltaCrl: Record<"file" | "raft", number[]> = { file: [], raft: [] };
+
+  before(async () => {
+    const services = await startServices();
+    await server.install();
+    const token = await createDocumentedToken();
+    const read = async (before?: Reading): Promise<Reading> => ({
+      ...(await readEverything((namespace) => server.api(namespace), NAMESPACES)),
+      ...(await takeWatchedInventory(server.bao, token, before?.inventory)),
+    });
+    await enableEverything(server);
+    await server.restart();
+    blank = await read();
+    await fillStore(server, services, 1);
+    deltaCrl.file = await restartAndReadDeltaCrl();
+    onFile = await read();
+    await server.moveToRaft();
+    onRaft = await read(onFile);
+    unreadableOnRaft = await unreadableKeys(server);
+    await fillStore(server, services, 2);
+    deltaCrl.raft = await restartAndReadDeltaCrl();
+    rewritten = await read();
+    keysOnRaft = await raftKeys(server);
+    await server.moveBack();
+    back = await read(rewritten);
+  });
+  after(() => server.stop());
+
+  async function createDocumentedToken(): Promise<string> {
+    const policy = readFileSync(join(PROJECT_ROOT, "docs/openbao-policy.hcl"), "utf8");
+    await server.api().write("sys/policies/acl/migration", { policy });
+    const settings = { policies: ["migration"], no_default_policy: true };
+    return textAt(await server.api().write("auth/token/create-orphan", settings), "auth", "client_token")!;
+  }
+
+  async function restartAndReadDeltaCrl(): Promise<number[]> {
+    const before = await server.api().status("GET", "pki/crl/delta");
+    await server.restart();
+    return [before, await server.api().status("GET", "pki/crl/delta")];
+  }
+
+  it("reads every readable path successfully, unless a table gives a reason not to", () => {
+    const { operations } = onRaft;
+    const answered = new Set([...onRaft.answered, ...rewritten.answered]);
+    const unread = operations.filter(
+      (one) => !answered.has(`${one.method} ${one.template}`) && !isIn(NOT_READ, one.template),
+    );
+    assert.deepEqual(unread, []);
+    assert.ok(answered.size > 200, `The document has only ${answered.size} such paths.`);
+  });
+
+  it("has written every setting, both on file storage and on Raft", () => {
+    const settings = [...onFile.answers].filter(
+      ([, { method, template, isWritable, status }]) =>
+        method === "GET" && isWritable && status === 200 && !/\{|\/lookup/.test(template),
+    );
+    const unchanged = (before: Survey, after: Survey) => {
+      const changed = new Set(differences(before, after));
+      return settings
+        .map(([request]) => request)
+        .filter((request) => !changed.has(request))
+        .sort();
+    };
+    assert.deepEqual(unchanged(blank, onFile), []);
+    assert.deepEqual(
+      unchanged(onRaft, rewritten),
+      inEachNamespace("identity/oidc/config").map((path) => `GET ${path}`),
+    );
+  });
+
+  it("loses only the issuer of identity tokens in the copy to Raft", () => {
+    assert.deepEqual(differences(onFile, onRaft), ISSUER_REQUESTS);
+    assert.deepEqual(
+      [issuers(onFile), issuers(onRaft)],
+      [
+        [ISSUER, ISSUER],
+        ["", ""],
+      ],
+    );
+  });
+
+  it("renames no storage entry but the issuer's", () => {
+    const isVersion24 = textAt(onRaft.answers.get("GET sys/seal-status"), "content", "version")!.startsWith(
+      "2.4.",
+    );
+    assert.deepEqual(unreadableOnRaft, [
+      // These entries are outside the barrier, or sys/raw refuses to return them.
+      "core/cluster/local/info",
+      "core/hsm/barrier-unseal-keys",
+      "core/keyring",
+      "core/lock",
+      ...(isVersion24 ? ["core/seal-config"] : []),
+      "logical/*/oidc_tokens/config",
+      "namespaces/*/logical/*/oidc_tokens/config",
+      // The UI's headers are also kept outside the barrier, because a sealed server sends them.
+      "sys/uiconfig_plaintext",
+    ]);
+  });
+
+  it("writes no key on Raft that file storage cannot hold", () => {
+    assert.ok(keysOnRaft.length > 500, `Raft has only ${keysOnRaft.length} entries.`);
+    assert.deepEqual(unfitKeys(keysOnRaft), []);
+  });
+
+  it("keeps everything on the way back, where the issuer of the old file storage appears again", () => {
+    assert.deepEqual(differences(rewritten, back), ISSUER_REQUESTS);
+    assert.deepEqual(issuers(back), [ISSUER, ISSUER]);
+  });
+
+  // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage takes both for one
+  // key, and the server's cache hides the loss until the next start.
+  it("loses the delta CRL at any restart on file storage, but not on Raft", () => {
+    assert.deepEqual(deltaCrl, { file: [200, 204], raft: [200, 200] });
+  });
+
+  describe("the inventory, taken with the documented token", () => {
+    it("has an item for every path that can be written and read, unless a table gives a reason not to", () => {
+      const stored = [...onFile.answers.values()].filter(
+        ({ method, isWritable, status }) => method === "GET" && isWritable && status === 200,
+      );
+      const recorded = new Set(
+        stored
+          .filter(({ namespace, path }) => onFile.recordedPaths.has(namespace + path))
+          .map(({ template }) => template),
+      );
+      const overlooked = stored.map(({ template }) => template).filter((one) => !recorded.has(one));
+      assert.deepEqual(
+        [...new Set(overlooked)].filter((one) => !isIn(NOT_IN_INVENTORY, one)),
+        [],
+      );
+    });
+
+    it("can read everything that the server returns", () => {
+      const { notCompared, entries } = onRaft.inventory;
+      assert.deepEqual(
+        notCompared,
+        inEachNamespace("rabbitmq/config/connection (the server does not return it)"),
+      );
+      assert.deepEqual(
+        entries.filter(({ digests }) => digests.includes("u")),
+        [],
+      );
+    });
+
+    it("is the same after the copy to Raft and after the way back", () => {
+      assert.deepEqual(inventoryDifferences(onFile, onRaft), []);
+      assert.deepEqual(inventoryDifferences(rewritten, back), []);
+    });
+
+    it("takes no default of an optional setting for an item", () => {
+      const defaults = blank.inventory.entries
+        .filter(({ kind, mount }) => /item|setting|quota/.test(kind) && !mount.startsWith("team/"))
+        .map(({ name }) => name);
+      // Stored inventories have these defaults as items, so they have to stay.
+      assert.deepEqual(defaults.sort(), [
+        "auth/cert/config",
+        "auth/ldap/config",
+        "kv-v2/config",
+        "pki/config/auto-tidy",
+        "pki/config/crl",
+        "pki/config/issuers",
+        "pki/config/keys",
+        "pki/config/urls",
+        "transit/config/keys",
+      ]);
+    });
+  });
+});
