@@ -1,3 +1,5 @@
+import { textsAt } from "../../cluster/fields";
+import { OpenBaoUnreachable } from "../openBaoClient";
 import { objectIn, type JsonObject } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
@@ -152,7 +154,7 @@ async function readChildren(walk: InventoryWalk): Promise<void> {
  * continues.
  */
 function readSettings(walk: InventoryWalk): void {
-  queueSystemRead(walk, "workflows/manage", (path) => readFolder(walk, `${path}/`));
+  queueSystemRead(walk, "workflows/manage", (path) => readWorkflows(walk, `${path}/`));
   if (walk.namespace !== "") return;
   readOptionalSetting(walk, "setting", "sys/", KEY_ROTATION);
   queueSystemRead(walk, "config/cors", async (path) => {
@@ -186,8 +188,27 @@ function queueSystemRead(walk: InventoryWalk, path: string, read: (path: string)
 async function readFolder(walk: InventoryWalk, folder: string): Promise<void> {
   for (const key of (await walk.list(`sys/${folder}`)).keys) {
     if (key.endsWith("/")) await readFolder(walk, folder + key);
-    else await walk.noteRead({ kind: "setting", mount: "sys/", path: folder + key }, normaliseSettings);
+    else await readSetting(walk, folder + key);
   }
+}
+
+/**
+ * OpenBao 2.6.2 closes the connection instead of answering the LIST if any workflow is in a folder. A scan then returns all
+ * paths. It is only the second choice, because it needs the capability "scan".
+ */
+async function readWorkflows(walk: InventoryWalk, folder: string): Promise<void> {
+  try {
+    await readFolder(walk, folder);
+  } catch (error) {
+    if (!(error instanceof OpenBaoUnreachable)) throw error;
+    const { status, data } = await walk.read(`sys/${folder}`, "?scan=true");
+    if (status !== 200) throw error;
+    for (const key of textsAt(data, "keys")) await readSetting(walk, folder + key);
+  }
+}
+
+function readSetting(walk: InventoryWalk, path: string): Promise<void> {
+  return walk.noteRead({ kind: "setting", mount: "sys/", path }, normaliseSettings);
 }
 
 function recordSetting(walk: InventoryWalk, path: string, data: JsonObject): void {
