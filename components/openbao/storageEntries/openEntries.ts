@@ -26,8 +26,8 @@ const DECRYPTED = /different compression scheme/;
 const NOT_FOUND = /invalid compression type/;
 /** OpenBao 2.6 reports a ciphertext that does not fit its key as a sealed namespace. */
 const WRONG_NAME = /message authentication failed|namespace is sealed/;
-/** The keyring and the seal's entries, which are not encrypted like the others, are in such a folder. */
-const CORE = /^(?:namespaces\/[^/]+\/)?core\//;
+/** Only these entries can be stored outside the barrier, like the keyring, the seal's entries and the headers of the UI. */
+const MAY_BE_OUTSIDE = /^(?:namespaces\/[^/]+\/)?core\/|^sys\/uiconfig_plaintext$/;
 
 const ATTEMPTS = 3;
 const TIMEOUT_MS = 120_000;
@@ -106,7 +106,7 @@ class RawProbe {
     const read = await this.send("GET", key, "?compressed=false&encoding=base64");
     if (read.status === 200) return "opens";
     if (says(read, WRONG_NAME)) return "fails";
-    if (read.status === 404 || (CORE.test(key) && read.status === 400)) return "exempt";
+    if (read.status === 404 || (MAY_BE_OUTSIDE.test(key) && read.status === 400)) return "exempt";
     if (read.status === 400) return "fails";
     throw this.unexpected(read);
   }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { textAt } from "../../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
+import { openEntries, type OpenedEntries } from "../../../components/openbao/storageEntries/openEntries";
 import { unfitKeys } from "../../../components/openbao/fileStorageNames";
 import { differenceNames } from "../../../components/openbao/inventory/compareInventory";
 import { ISSUER } from "./survey/fillIdentity";
@@ -57,6 +58,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
   let rewritten: Reading;
   let back: Reading;
   let unreadableOnRaft: readonly string[];
+  let proof: OpenedEntries;
   let keysOnRaft: readonly string[];
   /** The status of the delta CRL before and after a restart. */
   const deltaCrl: Record<"file" | "raft", number[]> = { file: [], raft: [] };
@@ -78,6 +80,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     await server.moveToRaft();
     onRaft = await read(onFile);
     unreadableOnRaft = await unreadableKeys(server);
+    proof = await openEntries(server.bao, token, { isLeftOut: () => false });
     await fillStore(server, services, 2);
     deltaCrl.raft = await restartAndReadDeltaCrl();
     rewritten = await read();
@@ -156,6 +159,11 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
       // The UI's headers are also kept outside the barrier, because a sealed server sends them.
       "sys/uiconfig_plaintext",
     ]);
+  });
+
+  it("gives the trial's proof nothing to report but the issuer's entries", () => {
+    const isIssuer = (key: string): boolean => key.endsWith("/oidc_tokens/config");
+    assert.deepEqual(proof.unopened.map(isIssuer), [true, true], proof.unopened.join());
   });
 
   it("writes no key on Raft that file storage cannot hold", () => {
