@@ -260,7 +260,7 @@ export async function takeInventoryFromPod(
  */
 function unreadLine({ input: { path } }: StepContext): string {
   const unread =
-    "not compared through the API: passwords, AppRole secret ids, cubbyholes, issued and revoked certificates, and the settings of databases";
+    "not compared through the API: passwords, AppRole secret ids, cubbyholes, and issued and revoked certificates";
   if (path.fromFileStorage)
     return `${unread}. Step carry has verified the ciphertext of every storage entry, including these`;
   return path.finalSnapshot || path.fromSnapshotFile

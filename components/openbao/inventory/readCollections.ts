@@ -145,6 +145,7 @@ const COUNTED_AT_START = ["modify_index"];
 const DERIVED_FROM_OTHER_ENTRIES = ["aliases", "direct_group_ids", "inherited_group_ids", "group_ids"];
 
 export const IDENTITY_SHAPE: Shape = {
+  optionalSettings: [{ path: "oidc/config", defaults: { issuer: "" } }],
   collections: [
     { list: "entity/id", item: "entity/id/", drop: [...CHANGED_BY_LOGIN, ...DERIVED_FROM_OTHER_ENTRIES] },
     { list: "group/id", item: "group/id/", drop: [...CHANGED_BY_LOGIN, ...COUNTED_AT_START, "alias"] },

@@ -69,5 +69,4 @@ export const NOT_IN_INVENTORY: Exclusions = {
   "Only its name is compared, because the server may download it again.": /^auth\/cert\/crls\//,
   "It belongs to one token.": /^cubbyhole\/|^auth\/token\/lookup/,
   "The read fails if the cache is disabled, as the migration may do.": /^transit\/cache-config$/,
-  "The steps of the migration compare the issuer themselves.": /^identity\/oidc\/config$/,
 };
