@@ -9,6 +9,7 @@ import { NAMESPACES, firstPod, KEY_SECRET, KEY_SERVER, PLATFORM_NAMES, type TOKE
 import type { SourceContent } from "./content";
 import { loadEngines, loadJwtAuth, loadTempNames } from "./loadEngines";
 import { loadKv, mountKv, writeOverLimit } from "./loadKv";
+import { loadIdentityTokens } from "./identityTokens";
 import { initialise, type InitReply, KEYS_PATH } from "./initialise";
 import { issuerRuns, startIssuer } from "./jwtIssuer";
 import { PLATFORM_TREE, platformObjects, sourceRelease, type SourceVariant } from "./platformFiles";
@@ -53,8 +54,8 @@ export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
    */
   readonly overLimit?: boolean;
   /**
-   * Whether to leave out the content that released versions of this tool refuse to migrate: JWT auth, and
-   * names that end in ".temp". @default false
+   * Whether to leave out the content that released versions of this tool refuse to migrate or lose: JWT auth,
+   * names that end in ".temp", and the issuer of identity tokens. @default false
    */
   readonly forReleased?: boolean;
   /** Additional Kubernetes objects that the user's Helm values refer to, such as Secrets. @default none */
@@ -150,6 +151,7 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
     if (options.forReleased !== true) {
       await loadJwtAuth(root, issuer);
       await loadTempNames(root, seed);
+      await loadIdentityTokens(root, all);
     }
     if (overLimit) await writeOverLimit(root, seed);
     await makeLoadToken(kube, root, tls?.stringData["ca.crt"]);

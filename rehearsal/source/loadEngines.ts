@@ -35,6 +35,8 @@ export interface Witness {
   readonly logins?: Readonly<Record<string, object>>;
   /** The field `value` of each additional KV v1 secret, keyed by its path. */
   readonly secrets?: Readonly<Record<string, string>>;
+  /** The issuer of identity tokens, keyed by the OpenBao namespace. */
+  readonly issuers?: Readonly<Record<string, string>>;
 }
 
 const USERS = 6;
@@ -127,7 +129,11 @@ async function addLogin(root: BaoSession, path: string, body: object): Promise<v
   await amendWitness(root, ({ logins }) => ({ logins: { ...logins, [path]: body } }));
 }
 
-async function amendWitness(root: BaoSession, more: (witness: Witness) => Partial<Witness>): Promise<void> {
+/** Replaces some fields of the witness. */
+export async function amendWitness(
+  root: BaoSession,
+  more: (witness: Witness) => Partial<Witness>,
+): Promise<void> {
   const path = `${KV2_MOUNT}/data/${WITNESS_PATH}`;
   const witness = (await root.call("GET", path))["data"] as Witness;
   await root.call("POST", path, { data: { ...witness, ...more(witness) } });

@@ -125,6 +125,11 @@ async function checkEngines(root: BaoSession, withTokens: boolean): Promise<stri
     await expect(`login by auth/${login}`, () => logsIn(login, credentials));
   for (const [secret, value] of Object.entries(witness.secrets ?? {}))
     await expect(secret, async () => (await root.call("GET", secret))["value"] === value);
+  for (const [namespace, issuer] of Object.entries(witness.issuers ?? {}))
+    await expect(`namespace "${namespace}": issuer of identity tokens`, async () => {
+      const answer = await root.inNamespace(namespace).call("GET", "identity/oidc/config");
+      return answer["issuer"] === issuer;
+    });
   for (const reader of witness.readers) {
     const { namespace, auth, secret } = reader;
     await expect(`namespace "${namespace}": ${secret} read by a login of auth/${auth}`, () =>

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { baoSession, type BaoSession } from "../../rehearsal/source/baoSession";
+import { loadIdentityTokens } from "../../rehearsal/source/identityTokens";
 import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer";
 import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
@@ -43,6 +44,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     issuer = newIssuer(`http://127.0.0.1:${(issuing.address() as AddressInfo).port}`);
     await loadJwtAuth(root, issuer);
     await loadTempNames(root, content.seed);
+    await loadIdentityTokens(root, content);
   });
   after(async () => {
     await server.stop();
@@ -104,6 +106,17 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
         "kv1/build.temp/key",
         "kv1/notes.temp",
       ],
+    );
+  });
+
+  it("is missed where a namespace has lost its issuer of identity tokens", async () => {
+    const before = await differences();
+    for (const namespace of ["", "team-a"])
+      await root.inNamespace(namespace).call("POST", "identity/oidc/config", { issuer: "" });
+    const found = (await differences()).filter((line) => !before.includes(line));
+    assert.deepEqual(
+      found.map((line) => line.split(": found")[0]),
+      ['namespace "": issuer of identity tokens', 'namespace "team-a": issuer of identity tokens'],
     );
   });
 
