@@ -1,6 +1,7 @@
 import { at } from "../../components/cluster/fields";
-import { FILE_SERVER, plaintextOf, type TransitEvent } from "../load/client/encryption";
-import type { LoadLog } from "../load/loadLog";
+import { plaintextOf, type TransitEvent } from "../load/client/encryption";
+import { FILE_SERVER } from "../load/client/leader";
+import { acknowledgedBetween, type LoadLog } from "../load/loadLog";
 import type { Window } from "../load/lostByRollback";
 import type { BaoSession } from "../source/baoSession";
 import { inParallel } from "../source/inParallel";
@@ -74,10 +75,10 @@ function countRaftLeaders(events: readonly TransitEvent[]): number {
 }
 
 /** Describes what a client has left untested, although OpenBao was acknowledging its writes. */
-function describeGaps({ attempts, transit = [] }: LoadLog): string[] {
-  const hadTime = (fromMs: number, toMs: number = Infinity): boolean =>
-    attempts.filter(({ op, ok, endMs }) => op === "write" && ok && endMs > fromMs && endMs < toMs).length >=
-    ENOUGH_WRITES;
+function describeGaps(log: LoadLog): string[] {
+  const { transit = [] } = log;
+  const hadTime = (fromMs: number, toMs?: number): boolean =>
+    acknowledgedBetween(log, fromMs, toMs) >= ENOUGH_WRITES;
   const last = transit.findLast(({ kind }) => kind === "encrypted");
   if (last === undefined) return ["a client encrypted nothing"];
   const gaps = hadTime(last.atMs) ? ["a client stopped encrypting"] : [];

@@ -16,6 +16,7 @@ import {
 import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients";
 import type { RehearsalOptions } from "../options/options";
 import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { IDENTITY_ROLE } from "../source/identityTokens";
 import type { Encryption } from "./client/encryption";
 import { followPodLog, type FollowedPodLog } from "./followedPodLog";
 import { acknowledgedSequences, parseLoadLog, type LoadLog } from "./loadLog";
@@ -56,6 +57,8 @@ export interface LoadOptions {
   readonly overwrites?: boolean;
   /** How the client uses the transit engine. @default it does not encrypt */
   readonly encryption?: Pick<Encryption, "provokes">;
+  /** The role from which the client gets an identity token to keep. @default it gets none */
+  readonly identityRole?: string;
   /** Go clients that make the writes and reads in turn. @default none */
   readonly go?: GoClients;
   /** A node on which the client must not run. @default none */
@@ -70,7 +73,8 @@ export function rehearsalLoad(
   kube: KubeClient,
   { names, tls, carry }: Pick<RehearsalOptions, "names" | "tls" | "carry">,
 ): LoadOptions {
-  return { kube, names, tls, encryption: { provokes: REHEARSED_PATHS[carry].fromFileStorage } };
+  const encryption = { provokes: REHEARSED_PATHS[carry].fromFileStorage };
+  return { kube, names, tls, encryption, identityRole: IDENTITY_ROLE };
 }
 
 /** A client load that runs on the cluster. */
@@ -95,7 +99,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
   const kube = options.kube ?? kubeClient(loadKubeConfig());
   // Each load gets its own KV path and log file, because its sequence numbers start at 1 again.
   const id = Date.now().toString(36);
-  const { names = PLATFORM_NAMES, byIngress = true, go, awayFrom, overwrites } = options;
+  const { names = PLATFORM_NAMES, byIngress = true, go, awayFrom, overwrites, identityRole } = options;
   // The user's own Helm values may disable the Ingress.
   const follows = byIngress && (await kube.find(`${INGRESSES}/${names.statefulSet}`)) !== undefined;
   const settings: LoadSettings = {
@@ -104,6 +108,7 @@ export async function startLoad(runDir: string, options: LoadOptions = {}): Prom
     go,
     awayFrom,
     overwrites,
+    identityRole,
     prefix: `secret/load/${id}`,
     ...(options.deletes === true && { changes: id }),
     ...(options.encryption !== undefined && { encryption: { ...options.encryption, id } }),

@@ -1,5 +1,6 @@
 import type { ChangeAttempt } from "./client/changes";
 import type { TransitEvent } from "./client/encryption";
+import type { IdentityCheck } from "./client/identityToken";
 
 /** One HTTP attempt of the client load. Times are in milliseconds since the epoch. */
 export interface Attempt {
@@ -37,6 +38,8 @@ export interface LoadLog {
   readonly changes?: readonly ChangeAttempt[];
   /** What the client saw of the transit engine, in order. Absent for a client that does not encrypt. */
   readonly transit?: readonly TransitEvent[];
+  /** The checks of the client's identity token, in order. Absent for a client that has none. */
+  readonly identity?: readonly IdentityCheck[];
   /** The client's own count of acknowledged writes. Undefined if the log has no end line. */
   readonly counted?: number;
   /** Each Service that the Ingress has pointed to, in order. Empty if the client did not use an Ingress. */
@@ -95,6 +98,7 @@ interface Line {
   address?: unknown;
   attempt?: ChangeAttempt;
   event?: TransitEvent;
+  check?: IdentityCheck;
 }
 
 /**
@@ -107,6 +111,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
   const changes = new Map<number, ChangeAttempt>();
   const pauses = new Map<number, Pause>();
   const transit = new Map<string, TransitEvent>();
+  const identity = new Map<string, IdentityCheck>();
   let counted: number | undefined;
   let prefix = "";
   for (const text of lines) {
@@ -119,6 +124,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
       pauses.set(line.s, { startMs: line.s, endMs: line.e });
     if (line?.o === "change" && line.attempt !== undefined) changes.set(line.attempt.n, line.attempt);
     if (line?.o === "transit" && line.event !== undefined) transit.set(text, line.event);
+    if (line?.o === "identity" && line.check !== undefined) identity.set(text, line.check);
     const attempt = line && attemptOf(line);
     if (attempt) attempts.set(`${attempt.op}/${attempt.sequence}/${attempt.try}/${attempt.startMs}`, attempt);
   }
@@ -129,6 +135,7 @@ export function parseLoadLog(lines: Iterable<string>): LoadLog {
     roads: [...roads.values()],
     ...(changes.size > 0 && { changes: [...changes.values()].sort((a, b) => a.n - b.n) }),
     ...(transit.size > 0 && { transit: [...transit.values()] }),
+    ...(identity.size > 0 && { identity: [...identity.values()] }),
     ...(pauses.size > 0 && { pauses: [...pauses.values()] }),
     ...(counted !== undefined && { counted }),
   };
@@ -142,6 +149,11 @@ export function acknowledgedSequences(log: LoadLog): number[] {
       .map(({ sequence }) => sequence),
   );
   return [...sequences].sort((a, b) => a - b);
+}
+
+/** Counts the writes that were acknowledged in a period. */
+export function acknowledgedBetween(log: LoadLog, fromMs: number, toMs: number = Infinity): number {
+  return writes(log).filter(({ ok, endMs }) => ok && endMs > fromMs && endMs < toMs).length;
 }
 
 /**

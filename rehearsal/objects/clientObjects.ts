@@ -58,6 +58,8 @@ export interface LoadSettings {
   readonly changes?: string;
   /** The id in the names of the client's transit keys, and whether malformed requests create them. @default none */
   readonly encryption?: { readonly id: string; readonly provokes: boolean };
+  /** The role from which the client gets an identity token to keep. @default none */
+  readonly identityRole?: string | undefined;
   /** Whether all writes go to one secret. @default false */
   readonly overwrites?: boolean | undefined;
   /** Milliseconds between two writes. */
@@ -123,6 +125,7 @@ export function clientPod(settings: LoadSettings): KubeObject & { spec: object }
     ...(settings.changes === undefined ? [] : [`--changes=${settings.changes}`]),
     ...(encryption === undefined ? [] : [`--encrypt=${encryption.id}`]),
     ...(encryption?.provokes === true ? ["--provoke"] : []),
+    ...(settings.identityRole === undefined ? [] : [`--identity-role=${settings.identityRole}`]),
     `--interval-ms=${settings.intervalMs}`,
     `--timeout-ms=${settings.timeoutMs}`,
     ...(tls ? [`--ca-file=${CA_FILE}`] : []),

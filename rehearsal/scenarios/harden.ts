@@ -22,6 +22,7 @@ import { autoUnsealSecret } from "../source/sourceSecrets";
 import { readSourceRootToken } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { type HardenView, hardenClaims } from "../claims/hardenClaims";
+import { identityTokenClaim } from "../claims/identityTokenClaim";
 import { checkCiphertexts } from "./ciphertexts";
 import type { Rehearsal } from "./setUp";
 import { reveal } from "../../components/openbao/keys/concealed";
@@ -78,7 +79,8 @@ async function harden(run: HardenRun): Promise<Hardened> {
     const view = { ...(await observeHardened(run, oldKeys, loadLog)), isKeyInFile, noChange };
     const keys = [...oldKeys, ...(run.pgpHolders?.secrets() ?? [])];
     const decrypted = await checkCiphertexts(run, "after stage harden");
-    return { stages, claims: [...rollbackClaims, ...hardenClaims(view), decrypted], keys };
+    const validated = identityTokenClaim(loadLog, "after stage harden");
+    return { stages, claims: [...rollbackClaims, ...hardenClaims(view), decrypted, validated], keys };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

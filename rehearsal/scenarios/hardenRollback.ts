@@ -27,6 +27,7 @@ import { helmReleasePath } from "../source/sourceServer";
 import { readSourceRootToken } from "../source/tokens";
 import { verifySource } from "../source/verifySource";
 import { type HardenRollbackView, hardenRollbackClaims } from "../claims/hardenClaims";
+import { identityTokenClaim } from "../claims/identityTokenClaim";
 import type { Rehearsal } from "./setUp";
 import { gitAs } from "../source/platformCheckout";
 
@@ -64,7 +65,7 @@ export async function rollBackHarden(run: HardenRun, config: object, key: Unseal
       load,
     };
     log(`harden: rolled back, ${result.replaced.join(", ")} restarted with the old key`);
-    return hardenRollbackClaims(view);
+    return [...hardenRollbackClaims(view), identityTokenClaim(load, "after the rollback of stage harden")];
   });
 }
 

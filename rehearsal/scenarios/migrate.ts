@@ -10,6 +10,7 @@ import { loseStore, saveSourceSnapshot } from "./restore";
 import { changedNothing, runStages, StageFailed, type StageRun } from "../pulumi/runStages";
 import { ArgoCdReview } from "../claims/argoCdReview";
 import type { Claim } from "../claims/claim";
+import { identityTokenClaim } from "../claims/identityTokenClaim";
 import { roundsClaim } from "../claims/roundsClaim";
 import { failCutover } from "./failedCutover";
 import { rehearseHarden } from "./harden";
@@ -59,6 +60,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
     !options.kill && !options.failedCutover && options.rollback === undefined && !options.way;
   const moreClaims = [
     decrypted,
+    identityTokenClaim(load, "after the migration", outcome.journal),
     ...(run.keyHolders !== undefined && isStraight
       ? [roundsClaim(run.keyHolders.rounds, options.replicas, outcome.journal)]
       : []),

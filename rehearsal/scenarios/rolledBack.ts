@@ -1,5 +1,6 @@
 import { readJournal } from "../../components/cluster/journal";
 import type { Claim } from "../claims/claim";
+import { identityTokenClaim } from "../claims/identityTokenClaim";
 import { leakClaim } from "../claims/leaks/leakClaim";
 import { generatedContentClaim } from "../claims/outcome";
 import { readsClaim } from "../claims/readsClaim";
@@ -36,6 +37,7 @@ export async function rolledBackReport(
     ...(await verifyAcknowledged(bao, token, load)),
     differences: await verifySource(bao, token, content),
   }));
+  const entries = await readJournal(kube, SOURCE_NAMESPACE);
   const claims = [
     stagesClaim(stages),
     ...ofRollback,
@@ -43,11 +45,12 @@ export async function rolledBackReport(
     generatedContentClaim(differences),
     readsClaim(load, {}),
     await checkCiphertexts(run, "after the rollback"),
+    identityTokenClaim(load, "after the rollback", entries),
     noChangeClaim(noChange),
     errorsClaim(stack.errors),
     await leakClaim(kube, runDir, options.context === undefined, outside),
   ];
-  const journal = eventsOf(await readJournal(kube, SOURCE_NAMESPACE));
+  const journal = eventsOf(entries);
   const report = bareReport({ facts, passed: stages, claims, load, journal });
   return { ...report, outage: { ...report.outage, lost: lost.length, wrong: wrong.length } };
 }

@@ -9,6 +9,7 @@ import {
   requestsClaim,
   routingClaim,
 } from "../claims/failureClaims";
+import { identityTokenClaim } from "../claims/identityTokenClaim";
 import { readsClaim } from "../claims/readsClaim";
 import { FAILURE_KINDS } from "../failures/failures";
 import type { LandedCluster, ServerPod } from "../failures/landedCluster";
@@ -54,6 +55,7 @@ export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures
         keptWritesClaim(failure, observed),
         readsClaim(observed.load, { when: `when ${failure.event}` }),
         await checkCiphertexts(run, `after ${failure.event}`),
+        identityTokenClaim(observed.load, `after ${failure.event}`),
         ...freedClaims(failure, observed),
       );
       if (excuse !== undefined)

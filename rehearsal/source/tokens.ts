@@ -9,6 +9,7 @@ import { clientAccount, LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../objects/cli
 import { SAMPLE_ROLE, sampleRole } from "../standins/externalSecrets/objects";
 import { toolPath } from "../tools/tools";
 import type { BaoSession } from "./baoSession";
+import { IDENTITY_ROLE } from "./identityTokens";
 import { firstPod, type SourceNames } from "../objects/names";
 import { collectionOf, OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { secret } from "./sourceSecrets";
@@ -21,6 +22,8 @@ export const CHANGES_POLICY = "client-changes";
 const LOAD_POLICY = `path "secret/data/load/*" { capabilities = ["create", "update", "read"] }
 path "transit/encrypt/load-*" { capabilities = ["create", "update"] }
 path "transit/decrypt/load-*" { capabilities = ["update"] }
+path "identity/oidc/token/${IDENTITY_ROLE}" { capabilities = ["read"] }
+path "identity/oidc/introspect" { capabilities = ["update"] }
 `;
 
 /**
@@ -95,7 +98,7 @@ export async function makeLoadToken(
 ): Promise<void> {
   await root.call("PUT", "sys/policies/acl/client-load", { policy: LOAD_POLICY });
   await root.call("POST", `auth/kubernetes/role/${SAMPLE_ROLE}`, sampleRole("client-load"));
-  const token = await orphan(root, { policies: ["client-load", CHANGES_POLICY] });
+  const token = await tokenWithEntity(root, "client-load", ["client-load", CHANGES_POLICY]);
   for (const [collection, object] of clientAccount()) await kube.create(collection, object);
   await put(kube, LOAD_TOKEN_SECRET, { token, ...(ca !== undefined && { "ca.crt": ca }) });
 }
@@ -118,8 +121,11 @@ export async function readSourceRootToken(kube: KubeClient): Promise<string> {
   return Buffer.from(data?.token ?? "", "base64").toString("utf8");
 }
 
-async function orphan(root: BaoSession, permissions: object): Promise<string> {
-  const answer = await root.reply("POST", "auth/token/create-orphan", { ...permissions, period: PERIOD });
+/** Creates a periodic orphan token that has an entity, without which OpenBao issues no identity token. */
+async function tokenWithEntity(root: BaoSession, name: string, policies: readonly string[]): Promise<string> {
+  const role = { orphan: true, token_period: PERIOD, allowed_entity_aliases: [name] };
+  await root.call("POST", `auth/token/roles/${name}`, role);
+  const answer = await root.reply("POST", `auth/token/create/${name}`, { policies, entity_alias: name });
   return (answer.body as { auth: { client_token: string } }).auth.client_token;
 }
 

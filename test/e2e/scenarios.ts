@@ -47,6 +47,7 @@ const READS = "every read showed the write that was acknowledged before it";
 const LEDGER =
   "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
 const CIPHERTEXTS = "every ciphertext of the client has survived each change of leader";
+const IDENTITY = "the client's identity token has stayed valid, and new tokens name the configured issuer";
 const KEPT_WRITES = "the rollback (keep-writes) kept every acknowledged write";
 const TOO_LONG_NAME =
   "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only";
@@ -74,6 +75,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "the generated content is all there (checked by the rehearsal itself)",
       "every acknowledged write is readable",
       `after the migration, ${CIPHERTEXTS}`,
+      `after the migration, ${IDENTITY}`,
       READS,
       "OpenBao was available through the Ingress until the server stopped",
       "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
@@ -120,6 +122,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       `after the rollback, ${LEDGER}`,
       "after the rollback, a mount, a policy and a namespace that were made on Raft are there, and a secret that was deleted is not",
       `after the rollback, ${CIPHERTEXTS}`,
+      `after the rollback, ${IDENTITY}`,
       "after the rollback, the client is served again",
       "the generated content is all there (checked by the rehearsal itself)",
       READS,
@@ -138,6 +141,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       KEPT_WRITES,
       `after the rollback, ${LEDGER}`,
       `at the end, ${LEDGER}`,
+      `after the migration, ${IDENTITY}`,
       READS,
       "the migration's own check found no drift (step zero-drift)",
       "the migration's own check of a sealed follower was right",
@@ -147,6 +151,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "when the leader was killed, no request failed later than 10 s after the kill",
       `when the leader was killed, ${READS}`,
       `after the leader was killed, ${CIPHERTEXTS}`,
+      `after the leader was killed, ${IDENTITY}`,
       `when the leader's process froze, ${AFTER_NOT_READY}`,
       "when the leader's process froze, connected clients were served again within 30 s after the pod was deleted",
       `when the leader's node was cut off, ${AFTER_NOT_READY}`,
@@ -185,6 +190,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     claims: [
       SAME_SEAL,
       "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
+      `after the migration, ${IDENTITY}`,
       "the rollback needed no commit",
       `after the rollback, ${SYNCED}`,
       "the whole migration took one commit",
@@ -209,6 +215,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       SAME_SEAL,
       "the backup is a complete snapshot",
       "the rollback (one-node) kept every acknowledged write",
+      `after the migration, ${IDENTITY}`,
     ],
   },
   {
@@ -231,7 +238,11 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     options: "--delivery external --seal people:5/3 --rollback cutover",
     env: { [USE_STAND_IN]: "1" },
     until: "cutover",
-    claims: [SAME_SEAL, "the rollback lost nothing that the file storage had"],
+    claims: [
+      SAME_SEAL,
+      "the rollback lost nothing that the file storage had",
+      `after the migration, ${IDENTITY}`,
+    ],
   },
   {
     name: "restore-harden",
@@ -243,6 +254,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       READS,
       `during stage harden, ${READS}`,
       `after stage harden, ${CIPHERTEXTS}`,
+      `after the migration, ${IDENTITY}`,
+      `after stage harden, ${IDENTITY}`,
     ],
   },
   {
@@ -260,6 +273,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     claims: [
       "the existing snapshot file was restored, and the stored key unseals it",
       "only writes that came after the snapshot are lost",
+      `after the migration, ${IDENTITY}`,
     ],
   },
   {

@@ -100,6 +100,11 @@ export class Caller {
   }
 }
 
+/** Parses the JSON body of a successful answer. For any other answer, it returns an empty object. */
+export function bodyOf<T>({ code, body }: Answer): Partial<T> {
+  return code === 200 ? (JSON.parse(body) as Partial<T>) : {};
+}
+
 async function answerOf(response: IncomingMessage): Promise<Answer> {
   const { statusCode: code = 0, headers } = response;
   const redirect = code === 307 ? /^https?:\/\/([^/]+)/.exec(headers.location ?? "")?.[1] : undefined;

@@ -1,8 +1,7 @@
 // The client's use of the transit engine. ../../claims/ciphertextClaim.ts judges the events that it logs.
-import type { Answer, Caller } from "./caller";
+import { bodyOf, type Answer } from "./caller";
+import { reachLeader, type Connection } from "./leader";
 
-/** Stands for the leader while the server is on file storage, which has none. */
-export const FILE_SERVER = "the server on file storage";
 /** Each key adds to the program's inventories, so the client creates few of them while the leader stays the same. */
 const KEY_INTERVAL_MS = 10_000;
 
@@ -19,7 +18,6 @@ type Observation =
   | { readonly kind: "lost"; readonly key: string };
 
 export type TransitEvent = Observation & {
-  /** The leader's address and the time at which it became active, so a server that leads again is a new leader. */
   readonly leader: string;
   readonly atMs: number;
 };
@@ -34,13 +32,9 @@ export interface Encryption {
   readonly provokes: boolean;
 }
 
-/** The fields that the client uses in the answers of sys/leader, encrypt and decrypt. */
+/** The fields that the client uses in the answers of encrypt and decrypt. */
 interface Body {
-  readonly ha_enabled?: boolean;
-  readonly is_self?: boolean;
-  readonly leader_address?: string;
-  readonly active_time?: string;
-  readonly data?: { readonly ciphertext?: string; readonly plaintext?: string };
+  readonly data: { readonly ciphertext?: string; readonly plaintext?: string };
 }
 
 export function plaintextOf(key: string): string {
@@ -56,19 +50,16 @@ export class Encrypter {
   private keys = 0;
   private nextKeyMs = 0;
 
-  /** @param server a caller for the main Service that nothing else uses, so that it has a single connection */
   constructor(
-    private readonly server: Pick<Caller, "call" | "disconnect">,
+    private readonly server: Connection,
     private readonly settings: Encryption,
     private readonly print: (event: TransitEvent) => void,
   ) {}
 
   /** Does the work that is due. The next round continues whatever a failed request has left undone. */
   async runRound(): Promise<void> {
-    const status = bodyOf(await this.server.call("GET", "/v1/sys/leader"));
-    // Only the leader itself tells since when it leads, so the client reconnects until it has reached it.
-    if (status.ha_enabled !== false && status.is_self !== true) return this.server.disconnect();
-    const leader = status.ha_enabled ? `${status.leader_address} since ${status.active_time}` : FILE_SERVER;
+    const leader = await reachLeader(this.server);
+    if (leader === undefined) return;
     if (leader !== this.leader) {
       this.leader = leader;
       this.pending = [...this.ciphertexts];
@@ -86,7 +77,7 @@ export class Encrypter {
       const { code, body } = await this.post(`encrypt/${key}`, { plaintext: "not base64!" });
       if (code !== 400 || !body.includes("base64")) return;
     }
-    const { data } = bodyOf(await this.post(`encrypt/${key}`, { plaintext: plaintextOf(key) }));
+    const { data } = bodyOf<Body>(await this.post(`encrypt/${key}`, { plaintext: plaintextOf(key) }));
     if (data?.ciphertext === undefined) return;
     const made = { key, ciphertext: data.ciphertext, isProvoked: provokes };
     this.ciphertexts.push(made);
@@ -100,7 +91,7 @@ export class Encrypter {
       const answer = await this.post(`decrypt/${key}`, { ciphertext });
       // A leader that is stepping down fails in other ways, which say nothing about the key.
       if (answer.code !== 200 && !/key not found|message authentication failed/.test(answer.body)) return;
-      if (bodyOf(answer).data?.plaintext !== plaintextOf(key)) this.log({ kind: "lost", key });
+      if (bodyOf<Body>(answer).data?.plaintext !== plaintextOf(key)) this.log({ kind: "lost", key });
       this.pending.shift();
     }
     this.pending = undefined;
@@ -114,8 +105,4 @@ export class Encrypter {
   private log(observation: Observation): void {
     this.print({ ...observation, leader: this.leader, atMs: Date.now() });
   }
-}
-
-function bodyOf({ code, body }: Answer): Body {
-  return code === 200 ? (JSON.parse(body) as Body) : {};
 }

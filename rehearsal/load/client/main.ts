@@ -7,6 +7,7 @@
 //   Each of these writes opens a new connection, because an open one would hide a Service without endpoints.
 // - It keeps one more connection to a standby, on which it reads each secret as soon as it has written it.
 // - With --encrypt, it keeps a connection to the leader, on which it encrypts and decrypts (encryption.ts).
+// - With --identity-role, it keeps another one, on which it has its identity token validated (identityToken.ts).
 //
 // With --go-client NAME=HOST:PORT, it instead hands its writes and reads to these Go clients in turn (objects/goClients.ts).
 import { readFileSync } from "node:fs";
@@ -16,6 +17,7 @@ import { parseArgs } from "node:util";
 import { Caller, type Answer } from "./caller";
 import { isAcknowledged, MARK, plannedChanges, requestOf } from "./changes";
 import { Encrypter } from "./encryption";
+import { IdentityTokenHolder } from "./identityToken";
 import { followIngress } from "./ingress";
 import { withRetries } from "./retries";
 
@@ -49,6 +51,7 @@ const { values: flags } = parseArgs({
     changes: { type: "string" },
     encrypt: { type: "string" },
     provoke: { type: "boolean", default: false },
+    "identity-role": { type: "string" },
     overwrite: { type: "boolean", default: false },
     "interval-ms": { type: "string" },
     "timeout-ms": { type: "string" },
@@ -194,13 +197,22 @@ async function useStandby(): Promise<void> {
   }
 }
 
-async function useTransit(id: string): Promise<void> {
-  const leader = new Caller(flags.address, { ...options, timeoutMs: LEADER_TIMEOUT_MS });
-  const encrypter = new Encrypter(leader, { id, provokes: flags.provoke }, (event) =>
-    print({ o: "transit", event }),
-  );
-  do await encrypter.runRound();
+/** Gives a task a connection of its own for the leader, and runs its rounds until the client ends. */
+async function useLeader(createTask: (leader: Caller) => { runRound(): Promise<void> }): Promise<void> {
+  const task = createTask(new Caller(flags.address, { ...options, timeoutMs: LEADER_TIMEOUT_MS }));
+  do await task.runRound();
   while (await pause(LEADER_POLL_MS));
+}
+
+function useTransit(id: string): Promise<void> {
+  const settings = { id, provokes: flags.provoke };
+  return useLeader((leader) => new Encrypter(leader, settings, (event) => print({ o: "transit", event })));
+}
+
+function useIdentityToken(role: string): Promise<void> {
+  return useLeader(
+    (leader) => new IdentityTokenHolder(leader, role, (check) => print({ o: "identity", check })),
+  );
 }
 
 function start(work: () => Promise<unknown>): void {
@@ -253,6 +265,7 @@ async function end(): Promise<void> {
 print({ o: "start", s: Date.now(), prefix: flags.prefix });
 void begin();
 if (flags.encrypt !== undefined) inFlight.add(useTransit(flags.encrypt));
+if (flags["identity-role"] !== undefined) inFlight.add(useIdentityToken(flags["identity-role"]));
 process.once("SIGTERM", () => void end());
 if (flags.ingress !== undefined)
   void followIngress(flags.ingress, (address) => {

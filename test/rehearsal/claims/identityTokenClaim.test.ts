@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import type { EntryKind, JournalEntry } from "../../../components/cluster/journal";
+import { identityTokenClaim } from "../../../rehearsal/claims/identityTokenClaim";
+import type { Answer } from "../../../rehearsal/load/client/caller";
+import { IdentityTokenHolder } from "../../../rehearsal/load/client/identityToken";
+import { parseLoadLog } from "../../../rehearsal/load/loadLog";
+import { ROOT_ISSUER } from "../../../rehearsal/source/identityTokens";
+
+const CONFIGURED = `${ROOT_ISSUER}/v1/identity/oidc`;
+const POD_ADDRESS = "http://10.0.0.7:8200/v1/identity/oidc";
+
+/** The real client on a model of OpenBao, which accepts a token if it names the current issuer. */
+class Migration {
+  /** The client's log. */
+  readonly lines: string[] = [];
+  readonly issued: string[] = [];
+  readonly validated = new Set<string>();
+  private readonly journal: JournalEntry[] = [];
+  private readonly client: IdentityTokenHolder;
+  private issuer = CONFIGURED;
+  /** 0 stands for file storage. */
+  private term = 0;
+  private terms = 0;
+  private isFailing = false;
+  private nowMs = 0;
+
+  constructor() {
+    const call = (_: string, path: string, body: string = "") => Promise.resolve(this.answer(path, body));
+    this.client = new IdentityTokenHolder({ call, disconnect: () => undefined }, "role", (check) =>
+      this.print({ o: "identity", check: { ...check, startMs: this.tick(), endMs: this.tick() } }),
+    );
+  }
+
+  /** Plays events that are separated by spaces. Any word that is not a case below is a step that has finished. */
+  async play(events: string): Promise<this> {
+    for (const event of events.split(" ")) {
+      if (event === "check") await this.client.runRound();
+      else if (event === "lose" || event === "write")
+        this.issuer = event === "lose" ? POD_ADDRESS : CONFIGURED;
+      else if (event === "fail" || event === "recover") this.isFailing = event === "fail";
+      else if (event === "files") this.term = 0;
+      else if (event === "elect") this.elect();
+      else if (event === "busy")
+        for (let n = 0; n < 60; n++)
+          this.print({ o: "W", n, t: 1, s: this.nowMs, e: this.tick(), ok: true, c: 200 });
+      else {
+        const [step = "", beat = "done"] = event.split(":");
+        const time = new Date(this.tick()).toISOString();
+        this.journal.push({ time, holder: "test", step, beat: beat as EntryKind, observed: {} });
+      }
+    }
+    return this;
+  }
+
+  assertClaim(holds: boolean, seen: RegExp): void {
+    // A reopened log stream repeats lines.
+    const claim = identityTokenClaim(parseLoadLog([...this.lines, ...this.lines]), "now", this.journal);
+    assert.match(claim.seen, seen);
+    assert.equal(claim.holds, holds);
+  }
+
+  private elect(): void {
+    this.term = ++this.terms;
+    const event = { kind: "new-leader", leader: `bao-0 since ${this.term}`, atMs: this.tick() };
+    this.print({ o: "transit", event });
+  }
+
+  private answer(path: string, body: string): Answer {
+    const send = (data: object): Answer => ({ code: 200, body: JSON.stringify(data) });
+    if (path.endsWith("/leader"))
+      return send({
+        ha_enabled: this.term > 0,
+        is_self: true,
+        leader_address: "bao-0",
+        active_time: this.term,
+      });
+    const prefix = `header.${Buffer.from(JSON.stringify({ iss: this.issuer })).toString("base64url")}.`;
+    if (path.endsWith("/token/role")) {
+      this.issued.push(`${prefix}signature-${this.issued.length}`);
+      return send({ data: { token: this.issued.at(-1) } });
+    }
+    if (this.isFailing) return { code: 500, body: "context canceled" };
+    const { token } = JSON.parse(body) as { token: string };
+    this.validated.add(token);
+    return send({ active: token.startsWith(prefix) });
+  }
+
+  private tick(): number {
+    return (this.nowMs += 100);
+  }
+
+  private print(line: object): void {
+    this.lines.push(JSON.stringify(line));
+  }
+}
+
+const CUTOVER = "elect lose check unseal-0 check write restore-issuer check";
+const ROLLBACK = "files lose rollback-unseal check write rollback-issuer check";
+
+/** Each case has a title, the events, and what the report must say. */
+type Case = readonly [title: string, events: string, seen: RegExp];
+
+const HOLDS: readonly Case[] = [
+  [
+    "after a gap in the cutover, and says how long it was",
+    `check ${CUTOVER} elect check`,
+    /^3 checks passed, 2 of them under 2 Raft leaders; the client ran during the cutover; rejected for 0\.7 s after the unseal of the cutover$/,
+  ],
+  ["if the client has missed the gap", "check elect unseal-0 restore-issuer check", /rejected for 0\.0 s/],
+  [
+    "after a killed run, whose successor finds the issuer restored",
+    "check elect lose check busy check unseal-0:found write restore-issuer:found check",
+    /rejected for 6\.7 s/,
+  ],
+  [
+    "after a rollback that keeps the writes, and a second cutover",
+    `check ${CUTOVER} rollback-trial ${ROLLBACK} rollback-unseal:found ${CUTOVER}`,
+    /the cutover, then the rollback, then the cutover; .* the cutover; rejected for 0\.4 s .* the rollback; .* the cutover$/,
+  ],
+  [
+    "after a rollback that discards the writes",
+    `check ${CUTOVER} files rollback-unseal check`,
+    /then the rollback/,
+  ],
+  ["for a source on Raft, without a gap", "elect check elect unseal-0 check", /during the cutover$/],
+  [
+    "after failed requests, and a leader that was soon replaced",
+    "elect check fail elect check recover elect check",
+    /^2 checks/,
+  ],
+];
+
+const FAILS: readonly Case[] = [
+  [
+    "if the issuer is lost for good",
+    "check elect lose unseal-0 check check",
+    /2 checks failed .* rejected 2 times, and new tokens named http:\/\/10\.0\.0\.7.*; no check passed after the cutover$/,
+  ],
+  [
+    "for a gap that no step has ended",
+    "check elect lose unseal-0 check restore-issuer:act write check",
+    /1 checks failed/,
+  ],
+  [
+    "for a rejection after the step",
+    "check elect lose unseal-0 restore-issuer check write check",
+    /1 checks failed/,
+  ],
+  ["for a rejection before the stop", `check lose check write ${CUTOVER}`, /1 checks failed/],
+  [
+    "for a rejection that follows a valid check, even before the step has ended",
+    "check elect unseal-0 check lose check write restore-issuer check",
+    /1 checks failed/,
+  ],
+  [
+    "for a rejection under a later leader",
+    `check ${CUTOVER} elect lose check write check`,
+    /1 checks failed/,
+  ],
+  ["for a gap after a rollback that discards the writes", `check ${CUTOVER} ${ROLLBACK}`, /1 checks failed/],
+  [
+    "for a gap of a source on Raft",
+    "elect check elect lose unseal-0 check write restore-issuer check",
+    /1 checks failed/,
+  ],
+  [
+    "if even the first token names another issuer",
+    "lose check",
+    /rejected 0 times, and new tokens named http:/,
+  ],
+  ["without any check", "fail check", /never had a token validated/],
+  ["if the client got its token too late", "elect unseal-0 check", /no token before the cutover/],
+  [
+    "without a check after a rollback",
+    `check ${CUTOVER} rollback-one-node`,
+    /no check passed after the rollback/,
+  ],
+  [
+    "without a check between a rollback and the next cutover",
+    "check rollback-unseal elect unseal-0 check",
+    /no check passed after the rollback/,
+  ],
+  [
+    "if a busy leader was not asked",
+    "elect check fail elect check busy recover elect check",
+    /since 2 was not tested/,
+  ],
+];
+
+describe("the claim about the client's identity token", () => {
+  for (const [title, events, seen] of HOLDS)
+    it(`holds ${title}`, async () => (await new Migration().play(events)).assertClaim(true, seen));
+
+  for (const [title, events, seen] of FAILS)
+    it(`fails ${title}`, async () => (await new Migration().play(events)).assertClaim(false, seen));
+
+  it("rests on a client that validates only its first token, and logs no token", async () => {
+    const { issued, validated, lines } = await new Migration().play(`check ${CUTOVER}`);
+    assert.deepEqual([issued.length, [...validated]], [4, [issued[0]]]);
+    assert.doesNotMatch(lines.join(), /header|signature/);
+  });
+});
