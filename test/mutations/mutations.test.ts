@@ -53,6 +53,7 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
       "key to a stranger",
       "write without the Lease",
       "narrowed Service",
+      "cleaned name",
     ];
     assert.deepEqual([...new Set(MUTATIONS.map(({ bug }) => bug))], [...upstream, ...others, ...found]);
   });

@@ -464,4 +464,22 @@ export const MUTATIONS: readonly Mutation[] = [
     test: "test/invariants/deadEnds.test.ts",
     red: /if the Service has to reach file storage again/,
   },
+  {
+    bug: "cleaned name",
+    says: "the trial compares the content, but has no test server open the storage entries",
+    guard: "components/server/trialRun.ts",
+    find: "await open?.(bao, token);",
+    by: "",
+    test: "test/components/steps/backup/trial.test.ts",
+    red: /stops the run without its name, names it in the file/,
+  },
+  {
+    bug: "cleaned name",
+    says: "the issuer of identity tokens is not written after the copy",
+    guard: "components/steps/issuer/writeIssuers.ts",
+    find: "await writeIssuer(bao, await token, namespace, issuer);",
+    by: "",
+    test: "test/components/steps/issuer/restoreIssuer.test.ts",
+    red: /is written in each namespace by the step that unseals/,
+  },
 ];
