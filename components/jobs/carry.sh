@@ -42,6 +42,8 @@
 # - If the Raft store of an earlier run is about to be replaced, no server may have it open, and it must still
 #   match carried.sum.
 # If a check fails, the script exits with an error before it writes the marker `promoting`.
+# These checks cannot see a name that file storage has cleaned, such as a//b. The trial migration looks for such entries
+# (openbao/storageEntries/openEntries.ts).
 #
 # Marker files in $KEEP, in the order in which they are written
 #   incoming/         The new Raft store and the manifest, until they are renamed into place.
