@@ -60,8 +60,8 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
   let unreadableOnRaft: readonly string[];
   let proof: OpenedEntries;
   let keysOnRaft: readonly string[];
-  /** The status of the delta CRL before and after a restart. */
-  const deltaCrl: Record<"file" | "raft", number[]> = { file: [], raft: [] };
+  /** The status of the delta CRL before and after a restart, and before and after the rotation that follows the cutover. */
+  const deltaCrl: Record<"file" | "rotation" | "raft", number[]> = { file: [], rotation: [], raft: [] };
 
   before(async () => {
     const services = await startServices();
@@ -75,14 +75,15 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     await server.restart();
     blank = await read();
     await fillStore(server, services, 1);
-    deltaCrl.file = await restartAndReadDeltaCrl();
+    deltaCrl.file = await readDeltaCrlAround(() => server.restart());
     onFile = await read();
     await server.moveToRaft();
     onRaft = await read(onFile);
     unreadableOnRaft = await unreadableKeys(server);
     proof = await openEntries(server.bao, token, { isLeftOut: () => false });
+    deltaCrl.rotation = await readDeltaCrlAround(() => server.api().read("pki/crl/rotate"));
     await fillStore(server, services, 2);
-    deltaCrl.raft = await restartAndReadDeltaCrl();
+    deltaCrl.raft = await readDeltaCrlAround(() => server.restart());
     rewritten = await read();
     keysOnRaft = await raftKeys(server);
     await server.moveBack();
@@ -97,9 +98,9 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     return textAt(await server.api().write("auth/token/create-orphan", settings), "auth", "client_token")!;
   }
 
-  async function restartAndReadDeltaCrl(): Promise<number[]> {
+  async function readDeltaCrlAround(change: () => Promise<unknown>): Promise<number[]> {
     const before = await server.api().status("GET", "pki/crl/delta");
-    await server.restart();
+    await change();
     return [before, await server.api().status("GET", "pki/crl/delta")];
   }
 
@@ -178,8 +179,8 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
 
   // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage takes both for one
   // key, and the server's cache hides the loss until the next start.
-  it("loses the delta CRL at any restart on file storage, but not on Raft", () => {
-    assert.deepEqual(deltaCrl, { file: [200, 204], raft: [200, 200] });
+  it("loses the delta CRL at any restart on file storage, but not on Raft, where a rotation brings it back", () => {
+    assert.deepEqual(deltaCrl, { file: [200, 204], rotation: [204, 200], raft: [200, 200] });
   });
 
   describe("the inventory, taken with the documented token", () => {
