@@ -9,7 +9,7 @@ import { pause } from "../../components/steps/cutover/pause";
 import { PAUSED_ANNOTATION } from "../../components/release/release";
 import { EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
 import { FakeHelm } from "../support/fakes/fakeHelm";
-import { fakeServer, peer } from "../support/fakes/fakeOpenBao";
+import { fakeServer, intercepted, peer } from "../support/fakes/fakeOpenBao";
 import { revisionPath } from "../support/fixtures/helmRelease";
 import { HelmFixture, STANDALONE } from "../support/fixtures/helmFixture";
 import { LandedFixture, OWNER as LANDED_OWNER } from "../support/fixtures/landedFixture";
@@ -238,6 +238,7 @@ export function fenceFixtures(step: string, path: Path): FenceFixture[] {
     ...(step === "follower-2" ? [failing()] : []),
     ...(step === "rollback-one-voter" ? [ledByFollower()] : []),
     ...(step === "rollback-swap" ? [notCarriedBack()] : []),
+    ...(step === "restore-issuer" || step === "rollback-issuer" ? [withoutIssuer(step)] : []),
   ];
 }
 
@@ -248,6 +249,25 @@ function byPodRestart(step: string): FenceFixture {
     return { context };
   };
   return { name: "the pod copies the data", make };
+}
+
+/** The copy has lost the issuer of identity tokens, which the journal has. */
+function withoutIssuer(step: "restore-issuer" | "rollback-issuer"): FenceFixture {
+  const make = async () => {
+    const fixture = new StepFixture(step).release(RAFT_VALUES, true).onRaft();
+    const record = { issuers: { "": "https://id.example.test" }, files: "" };
+    await fixture.done("issuer-record", record);
+    await fixture.done("fence-file-storage", { issuerFiles: "" });
+    if (step === "rollback-issuer") {
+      await fixture.done("rollback-issuer-record", record);
+      await fixture.done("rollback-swap", { kept: 7 });
+    }
+    const bao = intercepted(fixture.context, ({ path }) =>
+      path === "/v1/identity/oidc/config" ? { status: 200, body: { data: { issuer: "" } } } : undefined,
+    );
+    return { context: bounded({ ...fixture.context, bao }) };
+  };
+  return { name: "the issuer is missing", make };
 }
 
 function ledByFollower(): FenceFixture {

@@ -27,6 +27,7 @@ const WITHOUT: Readonly<Record<string, string>> = {
   services: "reads, and tries the audit volumes",
   snapshotDrill: "reads, and works on a copy",
   fenceFileStorage: "also runs for a move that has landed",
+  restoreIssuer: "writes only through OpenBao's API, and clients cannot wait for that",
   rollbackBegin: "makes it anew",
   rollbackKey: "reads, before the stop",
   rollbackInventory: "reads",

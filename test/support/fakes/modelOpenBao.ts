@@ -73,6 +73,8 @@ export class ModelOpenBao implements OpenBao {
     const at = coded.split("/").slice(2).map(decodeURIComponent).join("/");
     const planted = this.planted.get(at) ?? (this.content.unreadable?.includes(at) ? 400 : undefined);
     if (planted !== undefined) return Promise.resolve({ status: planted, body: { errors: [] } });
+    const writesValue = Object.hasOwn(call.body ?? {}, "value");
+    if (at.startsWith("sys/raw/") && writesValue) return Promise.resolve({ status: 204, body: {} });
     if (at.startsWith("sys/raw/")) return Promise.resolve(this.raw(method, at.slice("sys/raw/".length)));
     const data = call.namespace
       ? undefined

@@ -91,9 +91,9 @@ describe("the pod of a Job", () => {
     );
   });
 
-  it("waits for people three times as long as one server may take them", () => {
+  it("waits for people four times as long as one server may take them", () => {
     const bounds = { podTimeoutSeconds: 1, copyTimeoutSeconds: 10, unsealTimeoutSeconds: 60 };
-    assert.equal(trialJob(bounds, { unsealMethod: "people" }).timeoutSeconds, 190);
+    assert.equal(trialJob(bounds, { unsealMethod: "people" }).timeoutSeconds, 250);
   });
 
   it("has what may hold a credential in a Secret alone, which goes with the Job", async () => {

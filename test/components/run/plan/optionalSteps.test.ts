@@ -63,7 +63,7 @@ describe("steps that only some configs ask for", () => {
     assert.deepEqual(stepInput("external-secrets", config, "verify").externalSecrets, config.externalSecrets);
   });
 
-  it("get what people have accepted wherever two inventories are compared, and nowhere else", () => {
+  it("get what people have accepted wherever two inventories are compared or the issuer is checked, and nowhere else", () => {
     const config = configOf({ inventory: { accepted: ["0123abcd"], namesFile: "names" } });
     const told = planSteps(3).filter(({ id, stage }) => stepInput(id, config, stage).accepted !== undefined);
     assert.deepEqual(
@@ -72,12 +72,14 @@ describe("steps that only some configs ask for", () => {
         "trial",
         "trial-cutover",
         "stop",
+        "restore-issuer",
         "compare-cutover",
         "compare-verify",
         "compare-restarted",
         "snapshot-drill",
         "compare-hardened",
         "rollback-trial",
+        "rollback-issuer",
         "rollback-compare",
       ],
     );

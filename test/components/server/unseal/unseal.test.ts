@@ -205,7 +205,7 @@ describe("key shares that people hold", () => {
     const names = await takeInventory(model, "token", { hmacKey, namesOnly: true });
     await saveInventory(fixture.kube, "openbao", "cutover", names);
     const same = { opener: "people", store: "s", mounts: "m", version: "2.5.5" };
-    await fixture.done("trial", { ...same, repaired: 2 });
+    await fixture.done("trial", { ...same, repaired: 2, opened: 9 });
     await fixture.done("key-proof-cutover", same);
     const input = { ...fixture.context.input, unseal: "people" as const };
     const context = { ...fixture.context, input, bao: served(fixture.context, model) };
