@@ -7,9 +7,9 @@ import type { Credential } from "../../openbao/keys/concealed";
 import { tokenProblem } from "../../openbao/keys/tokenProblem";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { health } from "../../openbao/openBaoStatus";
-import { pendingIssuers, type PendingIssuers } from "../../run/issuerRecord";
+import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/issuerRecord";
 import { STOP_STEPS } from "../../run/phase";
-import type { StepContext } from "../../run/step";
+import type { Facts, StepContext } from "../../run/step";
 
 /** Every token that OpenBao issues or checks in the meantime has the wrong issuer, so the server is asked often. */
 const POLL_MS = 25;
@@ -102,7 +102,8 @@ export async function writeIssuers(
   const gapSeconds = [...outcomes.values()].includes("written")
     ? Math.max(1, Math.ceil((endedAt - (downAt ?? stoppedAt(entries) ?? endedAt)) / 100)) / 10
     : undefined;
-  await ctx.journal.append({ step: record, beat: "done", observed: { hasArrived: true, gapSeconds } });
+  const observed: Facts<RecordId> = { hasArrived: true, gapSeconds };
+  await ctx.journal.append({ step: record, beat: "done", observed });
   if (gapSeconds !== undefined)
     ctx.log(
       `The issuer of identity tokens is written again. OpenBao served without it for at most ${gapSeconds} s.`,
