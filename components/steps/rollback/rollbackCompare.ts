@@ -7,7 +7,7 @@
 // token, the step waits for one. If the writes were discarded, a rejected token skips the comparison instead.
 import { isForward, lastDone } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { differences, NOT_ON_COPIES } from "../../openbao/inventory/compareCopies";
+import { differences, NOT_ON_COPIES, withoutIssuers } from "../../openbao/inventory/compareCopies";
 import { covers } from "../../openbao/inventory/coverage";
 import { listMounts } from "../../openbao/passiveEngines";
 import {
@@ -134,7 +134,7 @@ async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-comp
   const leftOut = [...empty.map(({ path }) => path), ...NOT_ON_COPIES];
   const described = empty.map(({ path, type }) => `${path} (${type})`);
   const onCopy = new Set(before.entries.map(({ id }) => id));
-  const entries = now.entries.filter(
+  const entries = withoutIssuers(now).entries.filter(
     ({ id, name }) => onCopy.has(id) || !leftOut.some((path) => covers(path, name)),
   );
   const comparable = { ...now, entries, notCompared: [...now.notCompared, ...described] };

@@ -113,6 +113,12 @@ describe("the comparison after a rollback that keeps the writes", () => {
     assert.deepEqual([added, typesNotCompared], [0, "cloud, kv, transit"]);
   });
 
+  it("does not count the issuer of identity tokens as added, which no copy has", async () => {
+    const ctx = await afterClientDelete();
+    ctx.content.more = { "GET identity/oidc/config": { issuer: "https://id.example.test" } };
+    assert.equal((await rollbackCompare.act(ctx)).added, 0);
+  });
+
   it("stops at missing mounts", async () => {
     const ctx = await afterClientDelete();
     ctx.content.more = { "GET sys/mounts": {} };
