@@ -14,7 +14,7 @@ export function writeNames(ctx: StepContext, namesOf: () => readonly string[]): 
   const names = namesOf();
   try {
     replacePrivateFile(resolve(file), names.map((name) => `${name}\n`).join(""));
-    ctx.log(`"${file}" lists the names of the items that differ`);
+    if (names.length > 0) ctx.log(`"${file}" lists the names of the items that differ`);
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";
     ctx.log(
