@@ -115,7 +115,12 @@ describe("the comparison after a rollback that keeps the writes", () => {
 
   it("does not count the issuer of identity tokens as added, which no copy has", async () => {
     const ctx = await afterClientDelete();
-    ctx.content.more = { "GET identity/oidc/config": { issuer: "https://id.example.test" } };
+    const mounts = { "GET sys/mounts": { "identity/": { type: "identity", uuid: "u", accessor: "a" } } };
+    ctx.content.more = mounts;
+    const hmacKey = await inventoryKey(ctx.kube, "openbao");
+    const onCopy = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey });
+    await saveInventory(ctx.kube, "openbao", "rollback", onCopy);
+    ctx.content.more = { ...mounts, "GET identity/oidc/config": { issuer: "https://id.example.test" } };
     assert.equal((await rollbackCompare.act(ctx)).added, 0);
   });
 
