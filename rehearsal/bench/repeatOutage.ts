@@ -24,6 +24,8 @@ const KEY_PROOF = "key-proof-cutover";
  * a copy), unless the journal shows that the same run has already done them.
  */
 const SKIPPED = ["inventory-cutover", "trial-cutover"];
+/** Without these entries, step stop records the issuer of identity tokens again, and each run has to write it. */
+const ISSUER_RECORD = "issuer-record";
 const EXEC_LIMITS = { timeout: 600_000, maxBuffer: 64 * 1024 ** 2 };
 
 interface CommandResource {
@@ -53,7 +55,7 @@ export async function prepareRepeat(
   const raftConfig = await readServerConfig(kube);
   await removeJob(kube, NS, "openbao-raft-carry");
   await returnToFileStorage(kube, fileConfig);
-  await removeJournalEntries(kube, [KEY_PROOF, ...OUTAGE_STEPS]);
+  await removeJournalEntries(kube, [KEY_PROOF, ISSUER_RECORD, ...OUTAGE_STEPS]);
   await runStep(KEY_PROOF);
   const journal = new Journal(kube, NS, (await readJournal(kube, NS)).at(-1)!.holder);
   for (const step of SKIPPED)
