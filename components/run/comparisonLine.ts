@@ -61,7 +61,7 @@ function describeGivenUp(count: number): string {
 /** Returns a sentence without its full stop that says how many storage entries a test server has opened. */
 export function entryProofSentence({ opened, givenUp }: EntryProof): string {
   const others = givenUp > 0 ? `, and could not open ${describeGivenUp(givenUp)}` : "";
-  return `A test server has opened the ${formatEntries(opened)} whose names the copy could change${others}`;
+  return `A test server opened the ${formatEntries(opened)} whose names could change${others}`;
 }
 
 function listCounts(always: Record<string, number>, unlessZero: Record<string, number>): string {

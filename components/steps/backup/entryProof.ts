@@ -14,6 +14,7 @@ import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
 import { openEntries } from "../../openbao/storageEntries/openEntries";
 import { entryProofSentence } from "../../run/comparisonLine";
 import { logProgress, Refused, type StepContext } from "../../run/step";
+import { MESSAGE, type MessageKind } from "../../run/stepEvents";
 import { amount } from "../../text/text";
 import { acceptIds } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
@@ -59,11 +60,11 @@ export class EntryProver {
    * Logs the result, and returns it for the journal.
    * @throws Refused if an entry would be lost
    */
-  async conclude(): Promise<EntryProof> {
+  async conclude(kind: MessageKind = MESSAGE): Promise<EntryProof> {
     const ids = await this.unacceptedIds();
     if (ids.length > 0) throw await this.refusal(ids);
     const proof = { opened: this.opened, givenUp: this.unopened.size };
-    this.ctx.log(`${entryProofSentence(proof)}.`);
+    this.ctx.log(`${entryProofSentence(proof)}.`, [], kind);
     return proof;
   }
 

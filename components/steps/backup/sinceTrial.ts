@@ -4,6 +4,7 @@ import type { Inventory } from "../../openbao/inventory/entries";
 import { countUnreadable } from "../../openbao/inventory/inventory";
 import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryStore";
 import type { Facts, StepContext } from "../../run/step";
+import { NOTE } from "../../run/stepEvents";
 import { readControl } from "../../server/trialRun";
 import { takeInventoryFromPod } from "../inventorySteps";
 import { explainForbidden } from "./entryProof";
@@ -60,7 +61,7 @@ async function examineControl(ctx: StepContext): Promise<Facts<"trial"> | undefi
   // The server that opens the entries of these mounts needs the mount tables of a migrated copy.
   if (options.unloaded?.length) return undefined;
   const { facts, found } = await readControl(ctx, options).catch(explainForbidden(ctx));
-  const proof = await prover.conclude();
+  const proof = await prover.conclude(NOTE);
   const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
   const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
   await saveInventory(kube, input.namespace, label, withValues(before, values));

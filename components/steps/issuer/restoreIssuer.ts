@@ -19,6 +19,7 @@ import {
   type Step,
   type StepContext,
 } from "../../run/step";
+import { SKIPPED } from "../../run/stepEvents";
 import { readServerState } from "../../server/serverState";
 import { setGuard } from "../../server/volumeGuard";
 import { acceptIds } from "../comparisonVerdict";
@@ -61,7 +62,10 @@ export const restoreIssuer: Step<"restore-issuer", Result> = {
   async act(ctx): Promise<Result> {
     const isKnown =
       ctx.input.step === "rollback-issuer" ? await knowsRaftIssuers(ctx) : await learnFinalIssuers(ctx);
-    const pending = pendingIssuers(await ctx.journal.entries());
+    const entries = await ctx.journal.entries();
+    if (isKnown && !hasAnyIssuer(entries))
+      ctx.log("no namespace has an issuer of identity tokens", [], SKIPPED);
+    const pending = pendingIssuers(entries);
     const missing = pending && (await writeIssuers(ctx, pending));
     const unchecked = isKnown ? {} : { isUnchecked: true };
     if (missing === undefined) return unchecked;
@@ -112,6 +116,12 @@ async function learnFinalIssuers(ctx: StepContext): Promise<boolean> {
       ],
     );
   }
+}
+
+function hasAnyIssuer(entries: readonly JournalEntry[]): boolean {
+  return entries
+    .filter(isEntryOf(["issuer-record", "rollback-issuer-record"]))
+    .some(({ observed }) => Object.keys(observed.issuers ?? {}).length > 0);
 }
 
 function hasCopiedBack(entries: readonly JournalEntry[]): boolean {

@@ -66,6 +66,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.match(fixture.said.join(), /served without it for at most \d+(\.\d)? s/);
     await run();
     assert.equal(server.writes, 2);
+    assert.doesNotMatch(fixture.said.join(), /no namespace has an issuer/);
   });
 
   it("is written by the next run if the first has died, and then never again", async () => {
@@ -124,6 +125,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     await run();
     const steps = (await fixture.context.journal.entries()).map(({ step }) => step);
     assert.deepEqual([server.writes, jobs.length, steps.includes("issuer-record")], [0, 0, false]);
+    assert.match(fixture.said.join(), /no namespace has an issuer/);
   });
 
   it("is left to the user if an earlier release has finished the cutover", async () => {
