@@ -20,7 +20,7 @@ failed_on_file_name() {
     # only possible cause is a name.
     (echo probe > "$WORK/probe") 2> /dev/null
   else
-    grep -v 'copied key' "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists'
+    without_copied_entries "$WORK/files.log" | grep -Eq 'name too long|parent references|(not|is) a directory|file exists'
   fi
 }
 

@@ -178,10 +178,16 @@ raft_to_files() {
   run_migrate "$WORK/files.hcl" "$WORK/files.log"
 }
 
+# Prints migrate's log $1 without the records of copied entries. After a failure, migrate goes on logging the
+# entries that it was copying, also between its error message and the line break that ends that message.
+without_copied_entries() {
+  sed -e 's/[0-9]\{4\}-[0-9-]*T[0-9:.Z+-]* \[INFO\] *copied key.*//' -e '/copied key/d' -e '/^$/d' "$1"
+}
+
 # Succeeds if migrate's log $1 does not show why migrate failed. If an entry fails while migrate is still
 # listing others, as in any large store, migrate drops that entry's error and reports only "context canceled".
 cause_is_hidden() {
-  grep -v 'copied key' "$1" | grep -q 'context canceled' && [ "$(classify_failure "$1")" = other ]
+  without_copied_entries "$1" | grep -q 'context canceled' && [ "$(classify_failure "$1")" = other ]
 }
 
 # Prints the cause of the failure in log file $1 as one of a few fixed phrases. The log itself is never
@@ -194,7 +200,7 @@ classify_failure() {
   fi
   # The shell itself prints "Killed" when a process is killed, and that message is redirected to the log, too.
   for phrase in 'too large' 'no space left' killed 'permission denied' 'input/output error'; do
-    if tail -n 3 "$1" | grep -v 'copied key' | grep -qi "$phrase"; then
+    if without_copied_entries "$1" | tail -n 3 | grep -qi "$phrase"; then
       echo "$phrase"
       return
     fi

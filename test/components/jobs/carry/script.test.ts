@@ -208,6 +208,15 @@ needs("Linux").describe("carry.sh", () => {
       assert.doesNotMatch(run.output, /canary/);
     });
 
+  for (const words of ["context canceled", "put failed due to value being too large"])
+    it(`finds the cause if migrate logs more entries inside and after its error message: ${words}`, () => {
+      script.put("logical/m1/_large", `{"Value":"${"xxxx".repeat(350_000)}"}`);
+      const copied = "echo '2027-01-04T04:30:00.123Z [INFO]  copied key: path=killed' >&2; ";
+      const bao = `printf 'Error migrating: ${words}' >&2; ${copied.repeat(5)}echo >&2`;
+      const run = script.run(bao, migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES));
+      assert.deepEqual([run.code, run.result["why"]], [30, "too large"], run.output);
+    });
+
   it("keeps no copy of a file storage that somebody wrote to after it was hashed (hazard F22)", () => {
     const late = `case "$*" in *back.hcl*) ${HASHED}
       echo '{"Value":"bGF0ZQ=="}' > $DATA/logical/m1/_late ;; esac`;
