@@ -42,7 +42,7 @@ needs("Linux").describe("finalSnapshot.sh", () => {
   it("ends a copy that nobody talks to: its runner has died, and it would revoke renewed leases (F1, F17)", () => {
     const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
     for (const name of ["vault.db", "raft/raft.db"]) script.put(name, "the store");
-    const run = script.run("exec /bin/sleep 20", {}, { fakes: { sleep: "exit 0" } });
+    const run = script.run("exec /bin/sleep 50", {}, { fakes: { sleep: "exit 0" } });
     assert.match(run.output, /nobody has connected to it for two minutes/);
     assert.notEqual(run.code, 0);
   });
