@@ -31,6 +31,11 @@ function show(field: string, value: unknown, other: unknown): string {
   return clean(String(masked(field, value)));
 }
 
+/** Returns true if a message must not show all of this value. */
+export function hasHiddenText(field: string, value: unknown): boolean {
+  return JSON.stringify(masked(field, value)) !== JSON.stringify(value);
+}
+
 function masked(field: string, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => masked(field, item));
   if (typeof value === "object" && value !== null)

@@ -10,6 +10,8 @@ import { ACTIVE_LABEL } from "../values/raftObjects";
 export interface Edit extends FieldChange {
   /** The object before the apply. */
   readonly object: KubeObject;
+  /** Present if the API server has rejected a dry run of the apply: its words, and the object in the chart's manifest. */
+  readonly rejection?: { readonly words: string; readonly manifest: KubeObject };
 }
 
 export const CONFIG_FIELD = 'data["extraconfig-from-values.hcl"]';

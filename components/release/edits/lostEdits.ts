@@ -16,6 +16,7 @@ import { ownValues, wantsRaft, type Release, type ReleaseName } from "../release
 import { mergedChanges } from "../values/mergeValues";
 import { describeEdit } from "./describeEdit";
 import { CONFIG_FIELD, placeOf, type Edit } from "./edit";
+import { howToUndo } from "./undoEdit";
 import { isServerImage, keepingValues } from "./keepingValues";
 
 /** The release whose objects are compared. */
@@ -90,6 +91,7 @@ export function judgeEdits(
       ...more.map((text) => `Also ${text}.`),
       ...howToKeep(edits, of),
       ...reasons,
+      ...howToUndo(edits.filter(({ field }) => !IMMUTABLE.test(field))),
       ...(ids.length > 0 ? consent : []),
     ],
   };
@@ -104,6 +106,8 @@ function idOf(edit: Edit): string {
 function whyItMustStay(edit: Edit, { name, version }: EditedRelease): string | undefined {
   if (IMMUTABLE.test(edit.field))
     return "The edit of an immutable field cannot be given up, because Kubernetes would reject the upgrade.";
+  if (edit.rejection !== undefined)
+    return `The edit cannot be given up, because Kubernetes would reject the upgrade: ${edit.rejection.words}.`;
   if (!isServerImage(edit, name.release)) return undefined;
   const [running = "the running version", next = "an unknown version"] = [
     versionIn(version ?? ""),

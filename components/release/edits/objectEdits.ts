@@ -29,11 +29,24 @@ export async function objectEdits(
   );
   if (suspected.length === 0) return [];
   const patch = exactPatch(contentOf(live), predicted) ?? {};
-  const { stored } = await dryRun(kube, namespace, { object: live, patch });
-  if (stored === undefined) return suspected.filter(hasOtherAuthor);
+  const { stored, answer, words, status } = await dryRun(kube, namespace, { object: live, patch });
+  if (stored === undefined) {
+    const edits = suspected.filter(hasOtherAuthor);
+    // HTTP 403 is also the answer to a user who may not patch the object, which says nothing about the apply.
+    const isRejected = answer === "refused" && (status !== 403 || / denied /.test(words));
+    return isRejected ? withRejection(edits, words, wanted) : edits;
+  }
   return editsBetween(live, contentOf(stored)).filter(({ field }) =>
     suspected.some((one) => field.startsWith(one.field) || one.field.startsWith(field)),
   );
+}
+
+/** Marks the edits beside the field that the API server names, or all of them if it names none of those. */
+function withRejection(edits: readonly Edit[], words: string, manifest: KubeObject): Edit[] {
+  const isNamed = ({ path }: Edit): boolean =>
+    path.slice(-2).some((key) => typeof key === "string" && key !== "spec" && words.includes(`.${key}`));
+  const causes = edits.some(isNamed) ? edits.filter(isNamed) : edits;
+  return edits.map((edit) => (causes.includes(edit) ? { ...edit, rejection: { words, manifest } } : edit));
 }
 
 /**

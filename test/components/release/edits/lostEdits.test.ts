@@ -173,6 +173,32 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.match(await findingOf(fixture), /spec.type/);
   });
 
+  for (const [probe, remedy] of [
+    [
+      { httpGet: { path: "/v1/sys/health", port: 8200 } },
+      /patch statefulset openbao --type=json -p .*"replace","path":"\/spec\/template\/spec\/containers\/0\/readinessProbe","value":\{"httpGet"/,
+    ],
+    [
+      { exec: { command: ["login", "hunter2"] } },
+      /remove what was put in its place[^]*edit statefulset openbao/,
+    ],
+  ] as const)
+    it(`cannot give up an edit on which the apply would fail, and says how to undo it: ${Object.keys(probe)}`, async () => {
+      const edited = serverSet({ readinessProbe: { tcpSocket: { port: 8200 } }, workingDir: "/a" });
+      const fixture = editSet(helm(), serverSet({ readinessProbe: probe, workingDir: "/b" }), edited);
+      const why =
+        "spec.template.spec.containers[0].readinessProbe.tcpSocket: Forbidden: more than 1 handler type";
+      fixture.kube.fail("mergePatch", STATEFUL_SET, 422, why);
+      giveUp(fixture, await findingOf(fixture));
+      const finding = await findingOf(fixture);
+      assert.match(
+        finding,
+        /cannot be given up, because Kubernetes would reject the upgrade: .*1 handler type/,
+      );
+      assert.match(finding, remedy);
+      assert.doesNotMatch(finding, /workingDir|hunter2|discardEdits/);
+    });
+
   it("passes what a killed upgrade of this program has written, but not somebody else's", async () => {
     const after = (ours: boolean): Promise<string> =>
       findingOf(
