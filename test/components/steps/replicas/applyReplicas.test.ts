@@ -14,6 +14,8 @@ function threeVoters(...budgets: readonly (readonly [name: string, spec: object]
     spec: { replicas: 3, template: { metadata: { labels: LABELS } } },
   });
   fixture.servers["openbao-0"]!.peers = [0, 1, 2].map((n) => peer(n));
+  for (const n of [1, 2])
+    fixture.servers[`openbao-${n}`] = { ...fixture.servers["openbao-0"]!, isLeader: false };
   for (const [name, spec] of budgets) fixture.kube.put(`${BUDGETS}/${name}`, { metadata: { name }, spec });
   return fixture;
 }
