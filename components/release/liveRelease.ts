@@ -3,6 +3,7 @@ import { labelsAt, textAt } from "../cluster/fields";
 import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
+import type { ServerConfig } from "../openbao/config/configBlocks";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import { haRaftConfig } from "../openbao/config/targetValues";
 import { helmOwnerOf } from "./record/helmName";
@@ -81,8 +82,12 @@ function raftValues(set: V1StatefulSet, config: string | object): Record<string,
  * preflight checks report such a config.
  */
 export function renderedStorage(config: KubeObject): string | undefined {
+  return storageTypeIn(renderedConfig(config));
+}
+
+export function storageTypeIn(config: ServerConfig): string | undefined {
   try {
-    return sourceStorage(renderedConfig(config)).type;
+    return sourceStorage(config).type;
   } catch {
     return undefined;
   }

@@ -8,6 +8,8 @@ export interface StoreFacts {
   readonly largestFile?: number;
   /** True if any namespace has a transit mount that caches its keys. @default false */
   readonly cachesTransitKeys?: boolean;
+  /** True if no server has started on Raft yet, so that an existing Raft config may still get the settings above. */
+  readonly isBeforeCopy?: boolean;
 }
 
 /** Returns what the last inventory of the old server has recorded. Releases up to 1.2.0 recorded nothing. */

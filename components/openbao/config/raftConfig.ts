@@ -12,7 +12,7 @@ import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting"
 import { clusterListeners } from "./clusterAddress";
 import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
 import { joinTargets, storageTuning, type RaftConfigOptions } from "./retryJoin";
-import { fileStorageBlock, assertRaftCompatible } from "./serverConfig";
+import { fileStorageBlock, assertRaftCompatible, storageBlock } from "./serverConfig";
 import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting } from "./standbyReads";
 
 /**
@@ -33,6 +33,31 @@ export function raftConfig(source: ServerConfig, options: RaftConfigOptions): st
   }
   const edits = [storageEdit(config, targets, options), ...listenerEdits(config, options)].flat();
   return addTopLevelItems(config, applyEdits(config, edits), options);
+}
+
+/**
+ * Adds the settings that depend on the store's content to a config that already selects Raft. It returns the same config
+ * if that has them.
+ */
+export function retunedConfig(source: ServerConfig, options: RaftConfigOptions): ServerConfig {
+  const config = parsedConfig(source);
+  const block = storageBlock(config);
+  const limits = Object.entries(storageTuning({ ...options, performanceMultiplier: undefined })).filter(
+    ([key, value]) => Number(field(block.fields, key) ?? 0) < Number(value),
+  );
+  const addsCache = disablesCache(config, options);
+  if (limits.length === 0 && !addsCache) return source;
+  if (typeof config !== "string") {
+    const storage = { raft: { ...block.fields, ...Object.fromEntries(limits) } };
+    const entries = Object.entries(config).map(([key, value]) => [key, isStorageKey(key) ? storage : value]);
+    const map = { ...(Object.fromEntries(entries) as object), ...(addsCache && { [DISABLE_CACHE]: true }) };
+    return typeof source === "string" ? `${JSON.stringify(map, null, 2)}\n` : map;
+  }
+  const text = limits.reduce(
+    (all, [key, value]) => applyEdits(all, [attributeEdit(all, storageBlock(all), key, value)]),
+    config,
+  );
+  return addsCache ? [text.trimEnd(), DISABLE_CACHE_LINE, ""].join(newlineOf(text)) : text;
 }
 
 interface Edit {
@@ -62,13 +87,16 @@ function storageEdit(
 }
 
 function listenerEdits(source: string, { keepsClusterAddress }: RaftConfigOptions): Edit[] {
-  return clusterListeners(source, keepsClusterAddress).map(({ block, address }) => {
-    const old = block.body!.items.find(
-      ({ keys }) => keyName(source, keys[0]!).toLowerCase() === "cluster_address",
-    );
-    if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${address}"` };
-    return appendToBlock(source, block.body!, [`cluster_address = "${address}"`]);
-  });
+  return clusterListeners(source, keepsClusterAddress).map(({ block, address }) =>
+    attributeEdit(source, block, "cluster_address", address),
+  );
+}
+
+/** Returns an edit that sets an attribute of a block to a text. */
+function attributeEdit(source: string, block: ConfigBlock, key: string, value: string): Edit {
+  const old = block.body!.items.find(({ keys }) => keyName(source, keys[0]!).toLowerCase() === key);
+  if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${value}"` };
+  return appendToBlock(source, block.body!, [`${key} = "${value}"`]);
 }
 
 /**
@@ -154,15 +182,18 @@ function raftConfigMap(
     ]),
   );
   const entries = Object.entries(config).map(([key, value]): [string, unknown] => {
-    const name = key.toLowerCase();
-    if (name === "storage" || name === "backend") return [key, { raft }];
-    return name === "listener" ? [key, withAddresses(value, addresses)] : [key, value];
+    if (isStorageKey(key)) return [key, { raft }];
+    return key.toLowerCase() === "listener" ? [key, withAddresses(value, addresses)] : [key, value];
   });
   if (field(config, "service_registration") === undefined)
     entries.push(["service_registration", { kubernetes: {} }]);
   if (disablesStandbyReads(config, options)) entries.push([DISABLE_STANDBY_READS, true]);
   if (disablesCache(config, options)) entries.push([DISABLE_CACHE, true]);
   return Object.fromEntries(entries);
+}
+
+function isStorageKey(key: string): boolean {
+  return ["storage", "backend"].includes(key.toLowerCase());
 }
 
 function raftStorage(

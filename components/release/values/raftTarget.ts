@@ -19,10 +19,11 @@ import {
 } from "../../openbao/config/retryJoin";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
-import { entryLimit } from "../../run/entrySize";
+import { retunedConfig } from "../../openbao/config/raftConfig";
+import { DEFAULT_MAX_ENTRY_BYTES, entryBytes, entryLimit } from "../../run/entrySize";
 import type { StoreFacts } from "../../run/storeFacts";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
-import { renderedConfig } from "../liveRelease";
+import { renderedConfig, storageTypeIn } from "../liveRelease";
 import { configValue } from "../../openbao/config/configValue";
 
 /**
@@ -51,10 +52,14 @@ export async function raftTarget(
   store: StoreFacts,
 ): Promise<ServerConfig> {
   const options = await raftOptions(kube, target, live, store);
-  const raftOf = (source: ServerConfig) => chartConfig(source, effectiveValues(live), options);
-  const standalone = standaloneConfig(effectiveValues(live));
-  if (standalone !== undefined) return raftOf(standalone);
-  return existingRaftConfig(live) ?? raftOf(await defaultConfig(kube, target.namespace, target.release));
+  const source =
+    standaloneConfig(effectiveValues(live)) ??
+    existingRaftConfig(live) ??
+    (await defaultConfig(kube, target.namespace, target.release));
+  // The ConfigMap also selects Raft if a run has died while it took the values for Raft back.
+  if (source !== existingRaftConfig(live) && storageTypeIn(source) !== "raft")
+    return chartConfig(source, effectiveValues(live), options);
+  return store.isBeforeCopy === true ? retunedConfig(source, options) : source;
 }
 
 /**
@@ -82,7 +87,7 @@ async function raftOptions(
   const deployed = existingRaftConfig(live);
   const [route, optional] = await Promise.all([
     joinRoute(kube, { namespace, release, tls }, live),
-    deployed === undefined ? chooseOptions(kube, target, store) : deployedOptions(deployed),
+    deployed === undefined ? chooseOptions(kube, target, store) : keptOptions(kube, target, store, deployed),
   ]);
   return {
     namespace,
@@ -93,6 +98,20 @@ async function raftOptions(
     ...route,
     ...optional,
   };
+}
+
+/** Returns the options of an existing Raft config. Before the copy, they are raised to what the store needs by now. */
+async function keptOptions(
+  kube: KubeReader,
+  target: RaftTarget,
+  store: StoreFacts,
+  deployed: ServerConfig,
+): Promise<RaftTuning> {
+  const kept = deployedOptions(deployed);
+  if (store.isBeforeCopy !== true) return kept;
+  const { maxEntrySize = 0, disablesCache = false } = await chooseOptions(kube, target, store);
+  const isTooSmall = entryBytes(store.largestFile ?? 0) > (kept.maxEntrySize ?? DEFAULT_MAX_ENTRY_BYTES);
+  return { ...kept, ...(isTooSmall && { maxEntrySize }), ...(disablesCache && { disablesCache }) };
 }
 
 /** Chooses the optional settings of a new Raft config. A setting that another config file of the user has is left out. */
