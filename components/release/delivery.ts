@@ -65,19 +65,19 @@ export interface Delivery extends DeliveryFacts {
   patchValues(ctx: StepContext, values: Record<string, unknown>): Promise<void>;
   /** Resets the desired Helm values to those from before the cutover, without applying them. */
   restoreValues(ctx: StepContext, release: Release): Promise<void>;
-  /** After a rollback, removes the objects that only the values for Raft render, if `apply` leaves them. */
-  removeRaftObjects?(ctx: StepContext): Promise<void>;
+  /** Once the old values are applied again, removes what the values for Raft have added, and `apply` has left. */
+  removeRaftObjects(ctx: StepContext): Promise<void>;
   /**
    * Applies the desired Helm values, and waits until `missing` reports that the live objects are complete.
    * @throws Refused if the values cannot be applied (F54)
    */
   apply(ctx: StepContext, missing: () => Promise<string | undefined>): Promise<void>;
   /**
-   * Restores the pause that somebody has broken.
-   * @param hasOtherValues true if somebody has replaced the migration's Helm values, which are then applied again.
-   * The caller waits until the live objects have them.
+   * Restores the pause that somebody has broken, and the desired Helm values, without applying them.
+   * @param hasOtherValues true if somebody has replaced the migration's Helm values
+   * @returns true if the desired values have to be applied again
    */
-  repair(ctx: StepContext, hasOtherValues: boolean): Promise<void>;
+  reclaim(ctx: StepContext, hasOtherValues: boolean): Promise<boolean>;
   /**
    * Keeps the tool from starting the server while its data is copied. Only a delivery whose tool keeps running
    * during the pause implements this.

@@ -98,6 +98,7 @@ function stopInput(config: MigrationConfig): Partial<WrittenInput> {
     ...successorInput(config),
     ...standbyReadsInput(config),
     ...cacheInput(config),
+    ...(usesDelivery("external", config) && valuesFileInput(config)),
   };
 }
 

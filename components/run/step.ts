@@ -60,6 +60,8 @@ export interface Step<S extends string = string, Result = object | void> {
    * @throws Error if that state is not reached
    */
   verify(ctx: StepContext, result: Result): Promise<Facts<S>>;
+  /** Undoes what must not stay after any of the three phases has thrown. It may add to the error's remedy, and never throws. */
+  recover?(ctx: StepContext, error: Error): Promise<void>;
   /**
    * Returns the steps that this step's process also runs if its input has `withNext`. This shortens the
    * outage, because starting a new process takes most of a second. They get this step's input. Pulumi still

@@ -100,7 +100,7 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
   }
 }
 
-/** Restores the chart's pod template, and removes the volume holder. The scripts go first, because a pod without them copies nothing. */
+/** Restores the chart's pod template, and removes the volume holder. The scripts go last, because a pod with the container and without them would stay down. */
 export async function removeCopyContainer(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
   const [set, scripts] = await Promise.all([
@@ -108,12 +108,11 @@ export async function removeCopyContainer(ctx: StepContext): Promise<void> {
     kube.find(`${secretsPath(input.namespace)}/${SCRIPTS_SECRET}`),
     releaseVolumes(ctx),
   ]);
-  const isInTemplate = hasCopyContainer(set.spec?.template);
-  if (!isInTemplate && scripts === undefined) return;
-  await removeScripts(ctx);
-  if (!isInTemplate) return;
-  const restored = await changeTemplate(ctx, ({ spec }) => Promise.resolve(spec!.template));
-  await correctRevision(ctx, set, restored.status?.updateRevision);
+  if (hasCopyContainer(set.spec?.template)) {
+    const restored = await changeTemplate(ctx, ({ spec }) => Promise.resolve(spec!.template));
+    await correctRevision(ctx, set, restored.status?.updateRevision);
+  }
+  if (scripts !== undefined) await removeScripts(ctx);
 }
 
 /** If somebody has changed the template while it had the container, the annotation of a newer pod is out of date. */

@@ -192,7 +192,14 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
  * tests, which supply their own context.
  * @param known the step's observation, if the caller has just made it
  */
-export async function runPhases(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
+export function runPhases(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
+  return observeAndAct(step, ctx, known).catch(async (error: Error) => {
+    await step.recover?.(ctx, error);
+    throw error;
+  });
+}
+
+async function observeAndAct(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
   const observation = known ?? (await step.observe(ctx));
   if (observation.state === "refuse")
     throw new Refused(observation.why, observation.hazard, observation.remedy).withFacts(observation.facts);

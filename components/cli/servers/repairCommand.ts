@@ -12,7 +12,10 @@ import { allPaused, pauseAll } from "../../release/pause/pausing";
 import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
-import { rendersRaft } from "../../server/renderedConfig";
+import { wantsRaft } from "../../release/release";
+import { readRelease } from "../../release/releaseReader";
+import { convergeRelease } from "../../steps/convergeRelease";
+import { hasValuesAheadOfData, withdrawRaftValues } from "../../steps/cutover/withdrawRaftValues";
 import { EXIT } from "../../steps/runStep";
 import { runOnCluster, type CommandContext } from "../commandContext";
 import { stackConfig, stackName } from "../stackFile";
@@ -25,7 +28,9 @@ const USAGE = `npm run repair -- STACK
   (with the installed package: npx openbao-raft-migration repair STACK)
   Undoes a sync or upgrade that has applied the old Helm values between the
   cutover and stage land. It pauses the release again, applies the values of the
-  migration, and unseals the servers. If it was interrupted, run it again.
+  migration, and unseals the servers. If a cutover has ended before it stopped
+  the old server, it takes the values for Raft back, so that the server survives
+  a restart. If it was interrupted, run it again.
 Exit code: 0 done, 10 refused, 11 timed out, 1 failed`;
 
 export const repairCommand: Command = {
@@ -81,16 +86,15 @@ async function restore(ctx: StepContext, command: CommandContext, facts: StatusF
     valueOr(facts.application, undefined)?.isPaused === true &&
     nextStartOf(facts).opensStore === false;
   const hasOtherValues = isEdited || diagnose(facts, command.config).state === "old-values";
-  if (hasOtherValues) {
-    ctx.log("Restoring the Helm values of the migration.");
-    if (!(await allPaused(ctx))) await pauseAll(ctx);
-  }
-  await deliveryOf(ctx.input).repair(ctx, hasOtherValues);
+  const withdraws = !needsRaftValues(facts) && (await hasValuesAheadOfData(ctx));
+  if (hasOtherValues) ctx.log("Restoring the Helm values of the migration.");
+  if ((hasOtherValues || withdraws) && !(await allPaused(ctx))) await pauseAll(ctx);
+  const isOverwritten = await deliveryOf(ctx.input).reclaim(ctx, hasOtherValues);
+  if (withdraws) return ctx.log("The data is still in file storage.", await withdrawRaftValues(ctx));
+  const isRaft = needsRaftValues(facts) || wantsRaft(await readRelease(ctx.kube, ctx.input));
+  if (isOverwritten) await convergeRelease(ctx, { storage: isRaft ? "raft" : "file" }, true);
   // Until the data is on Raft, and in a rollback, the steps decide which servers run.
   if (!needsRaftValues(facts)) return;
-  await until("the Helm values for Raft", ctx.input.podTimeoutSeconds, async () =>
-    (await rendersRaft(ctx)) ? { value: true } : { seen: "the server config selects another storage" },
-  );
   await startServers(ctx, command);
   await unsealServers(ctx, command);
   ctx.log("Every server is unsealed, and OpenBao is available.");

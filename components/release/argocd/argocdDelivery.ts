@@ -21,16 +21,7 @@ import {
 import { applicationPath, describeApplication, applicationsOf } from "./argoApplications";
 import { argocdFacts } from "./argocdFacts";
 import { pauseSync, resumeSync } from "./argoSync";
-import {
-  overrideValues,
-  PIN_KEY,
-  readApplication,
-  readLastSync,
-  readPin,
-  SYNC_KEY,
-  SYNC_STATE,
-  type Pin,
-} from "./pinnedRelease";
+import { overrideValues, PIN_KEY, readApplication, readPin, SYNC_STATE, type Pin } from "./pinnedRelease";
 import { serverApplication } from "./serverApplication";
 import { objectsByWave, objectsToAdd, serverObjects, unsyncedObjects } from "./serverObjects";
 import { blockSyncs } from "./blockSyncs";
@@ -61,7 +52,7 @@ export const argocdDelivery: Delivery = {
   prove,
   pause,
   apply,
-  repair,
+  reclaim,
   removeRaftObjects,
   patchedObjects: async ({ kube, input }) => (await applicationsOf(kube, input)).map(applicationPath),
   override: argocdLanding,
@@ -139,7 +130,7 @@ async function pause(ctx: StepContext, release: Release): Promise<void> {
   const pin = await newPin(ctx);
   await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), {
     metadata: { annotations: { [SYNC_STATE]: "done" } },
-    data: { ...secretData(PIN_KEY, pin), ...repeatableSync(ctx, pin, {}) },
+    data: secretData(PIN_KEY, pin),
   });
   await blockSyncs(ctx);
   ctx.log(
@@ -176,10 +167,6 @@ async function newPin(ctx: StepContext): Promise<Pin> {
   };
 }
 
-function repeatableSync(ctx: StepContext, pin: Pin, values: Record<string, unknown>): Record<string, string> {
-  return secretData(SYNC_KEY, { operation: { sync: syncWith(pin, values, serverObjects(ctx.input)) } });
-}
-
 async function apply(ctx: StepContext, missing: () => Promise<string | undefined>): Promise<void> {
   const { kube, input } = ctx;
   const [pin, values] = await Promise.all([readPin(kube, input), overrideValues(kube, input)]);
@@ -188,10 +175,7 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   logProgress(ctx, "waiting for Argo CD to sync the server's objects");
   const secret = pauseSecretPath(input.namespace);
   const application = await kube.get<KubeObject>(pin.path);
-  await kube.mergePatch(secret, {
-    metadata: { annotations: { [SYNC_STATE]: "running" } },
-    data: repeatableSync(ctx, pin, values),
-  });
+  await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "running" } } });
   // A rollback prunes the added objects later, when OpenBao is available again.
   const pruned = Object.keys(values).length === 0 ? pin.added : [];
   const syncs = objectsByWave(application, input, pruned).map((objects) => syncWith(pin, values, objects));
@@ -200,22 +184,18 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });
 }
 
-/** Repeats the last sync, and not that of the desired values, which may be ahead of the step that applies them. */
-async function repair(ctx: StepContext, hasOtherValues: boolean): Promise<void> {
+async function reclaim(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
   const { kube, input } = ctx;
-  const [pin, last] = await Promise.all([readPin(kube, input), readLastSync(kube, input)]);
-  if (pin === undefined || last === undefined) return;
+  const pin = await readPin(kube, input);
+  if (pin === undefined) return false;
   const application = await kube.get<KubeObject>(pin.path);
   const isOverwritten = hasOtherValues || whoSynced(application, pin, input) !== undefined;
   // A full sync may wait for a healthy server, which it would not get before this repair.
   if (isOverwritten) await terminateSync(ctx, application);
   await pauseSync(ctx, "stage land", [application]);
-  const waves = isOverwritten ? objectsByWave(application, input) : [];
-  await runSyncs(
-    ctx,
-    application,
-    waves.map((resources) => ({ ...last, resources })),
-  );
+  // The block would hide the other sync, which has to stay visible until it is undone.
+  if (!isOverwritten) await blockSyncs(ctx);
+  return isOverwritten;
 }
 
 /** Each sync takes the place of the block, so the block is set again afterwards, also after a failure. */

@@ -9,13 +9,11 @@ import type { Release, ReleaseName } from "../release";
 import { applyLayers, readLayers } from "../values/layers";
 import { merged } from "../values/mergeValues";
 import type { SyncResource } from "./serverObjects";
-import type { PinnedSources, Sync } from "./syncOperation";
+import type { PinnedSources } from "./syncOperation";
 import { serverApplication } from "./serverApplication";
 
 /** The key of the pause Secret that contains the `Pin`. Inline Helm values may contain secrets. */
 export const PIN_KEY = "argocd.json";
-/** The key of the pause Secret that contains this program's last sync, for the command repair. */
-export const SYNC_KEY = "sync.json";
 /**
  * An annotation on the pause Secret, which is written together with the pin. It is "running" from before the
  * first sync of a set of values until the last one has succeeded, and "done" otherwise.
@@ -36,12 +34,6 @@ export interface Pin extends PinnedSources {
 
 function pinIn(pauseSecret: KubeObject | undefined): Pin | undefined {
   return storedIn<Pin>(pauseSecret, PIN_KEY);
-}
-
-/** Returns the sync that this program has last requested, or that of the pinned sources if there was none. */
-export async function readLastSync(kube: KubeReader, { namespace }: ReleaseName): Promise<Sync | undefined> {
-  const pauseSecret = await kube.find<KubeObject>(pauseSecretPath(namespace));
-  return storedIn<{ operation: { sync: Sync } }>(pauseSecret, SYNC_KEY)?.operation.sync;
 }
 
 /** Returns the pin, or undefined unless step pause has completed it. */

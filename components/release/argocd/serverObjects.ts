@@ -1,6 +1,7 @@
 // Lists the objects of the chart that depend on the Helm values for Raft. This program syncs only these, so
 // that Argo CD runs no hook, and applies nothing else of the Application.
 import { booleanAt, listAt, numberAt, textAt } from "../../cluster/fields";
+import { addedObjects } from "../values/addedObjects";
 import type { Server } from "./argoApplications";
 
 /** Identifies an object in `operation.sync.resources`. Argo CD ignores one that the chart does not render. */
@@ -13,17 +14,7 @@ export interface SyncResource {
 
 type Row = readonly [group: string, kind: string, suffix: string];
 
-const RBAC = "rbac.authorization.k8s.io";
 const GATEWAY = "gateway.networking.k8s.io";
-
-/** The objects that exist only in HA mode. */
-const ADDED: readonly Row[] = [
-  ["policy", "PodDisruptionBudget", ""],
-  [RBAC, "Role", "-discovery-role"],
-  [RBAC, "RoleBinding", "-discovery-rolebinding"],
-  ["", "Service", "-active"],
-  ["", "Service", "-standby"],
-];
 
 /** The objects that exist in both modes, and that the migration's values change. */
 const CHANGED: readonly Row[] = [
@@ -44,13 +35,20 @@ function resourcesOf(rows: readonly Row[], { namespace, release }: Server): Sync
   return rows.map(([group, kind, suffix]) => ({ group, kind, namespace, name: `${release}${suffix}` }));
 }
 
+function addedResources({ namespace, release }: Server): SyncResource[] {
+  return addedObjects(release).map(({ apiVersion = "", kind = "", metadata }) => ({
+    ...{ group: apiVersion.replace(/\/?v1$/, ""), kind },
+    ...{ namespace, name: metadata?.name ?? "" },
+  }));
+}
+
 export function serverObjects(server: Server): SyncResource[] {
-  return resourcesOf([...ADDED, ...CHANGED], server);
+  return [...addedResources(server), ...resourcesOf(CHANGED, server)];
 }
 
 /** Returns the objects that the values for Raft add, without those that the Application already has. */
 export function objectsToAdd(application: unknown, server: Server): SyncResource[] {
-  return resourcesOf(ADDED, server).filter((one) => {
+  return addedResources(server).filter((one) => {
     const status = statusOf(application, one);
     return status === undefined || booleanAt(status, "requiresPruning") === true;
   });

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { stringify } from "yaml";
 import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
@@ -8,7 +10,9 @@ import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
 import { valuesRecord } from "../values/originalValues";
 import { readRelease } from "../releaseReader";
 import { removeIfExists } from "../../cluster/kubeClient";
-import { layerPath } from "../values/layers";
+import { LAYER_KEY, layerOf, layerPath } from "../values/layers";
+import { removeStrayObjects } from "../record/strayObjects";
+import { haRaftConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
 import { applicationPath, applicationsOf } from "../argocd/argoApplications";
 import { recordedEdits } from "../edits/recordedEdits";
@@ -68,21 +72,27 @@ export const externalDelivery: Delivery = {
   resumeSelfHeal,
   patchedObjects: async ({ kube, input }) => (await applicationsOf(kube, input)).map(applicationPath),
 
-  // The desired values are stored in the external tool, so there is nothing to patch.
-  patchValues: () => Promise.resolve(),
+  // The desired values are stored in the external tool. Only those for Raft are also kept here, to be shown to the user.
+  async patchValues({ kube, input }, values) {
+    const path = layerPath(input.namespace, "raft");
+    if (haRaftConfig(values) === undefined || isDeepStrictEqual(layerOf(await kube.get(path)), values))
+      return;
+    await kube.mergePatch(path, { data: { [LAYER_KEY]: stringify(values) } });
+  },
+  removeRaftObjects: removeStrayObjects,
   changeValues: () => Promise.resolve(),
 
   async restoreValues(ctx) {
     await removeIfExists(ctx.kube, layerPath(ctx.input.namespace, "raft"));
   },
 
-  repair({ input, log }, hasOtherValues) {
+  reclaim({ input, log }, hasOtherValues) {
     if (hasOtherValues)
       log(
         "Only your tool can apply them, so this command waits for it.",
         externalFacts.advice.revertLast(input),
       );
-    return Promise.resolve();
+    return Promise.resolve(hasOtherValues);
   },
 
   // This is only reached if somebody has reverted the values that the user applied before the server was

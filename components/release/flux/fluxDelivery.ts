@@ -32,6 +32,7 @@ import { RECONCILE, applierOf } from "./fluxOwner";
 import { fluxLanding } from "./fluxLanding";
 import { ownedValues } from "../values/serviceValues";
 import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack";
+import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
 import { kubectl } from "../../config/commands";
 
@@ -51,7 +52,8 @@ export const fluxDelivery: Delivery = {
   pause: pauseRelease,
   resume: (ctx, release, before) => resumeFromGit(ctx, requireHelmRelease(release), before),
   apply: applyOnce,
-  repair: repairValues,
+  reclaim: repairValues,
+  removeRaftObjects: removeStrayObjects,
   patchedObjects: reconciledObjects,
   adoptValues: adoptFromGit,
   handBackPatch: helmReleasePatch,

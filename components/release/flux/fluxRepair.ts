@@ -10,12 +10,11 @@ import { mergedChanges } from "../values/mergeValues";
 import { raftLayer } from "../values/raftLayer";
 import { addedServiceValues, replicasLayer } from "../values/serviceValues";
 import { ownersSoFar } from "./fieldConflicts";
-import { applyOnce } from "./fluxApply";
 import type { HelmRelease } from "./helmRelease";
 import { ownChart } from "./ownChart";
 
-export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<void> {
-  if (!hasOtherValues) return;
+export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
+  if (!hasOtherValues) return false;
   const { kube, input } = ctx;
   const entries = await ctx.journal.entries();
   // The values have one replica until all followers have joined.
@@ -28,7 +27,7 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
   const path = releasePath(input);
   const patched = await kube.mergePatch<HelmRelease>(path, { spec: { values: ownValues(input, values) } });
   await kube.mergePatch(path, { metadata: { annotations: ownersSoFar(ownChart(input, patched)) } });
-  await applyOnce(ctx, () => Promise.resolve(undefined));
+  return true;
 }
 
 /** @throws Refused if no revision in Helm's history has a server config for Raft (F53) */

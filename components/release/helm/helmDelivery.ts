@@ -18,6 +18,7 @@ import { ownedValues } from "../values/serviceValues";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { standaloneConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
+import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
 
 /**
@@ -89,6 +90,7 @@ export const helmDelivery: Delivery = {
   },
 
   patchValues: patchOverlay,
+  removeRaftObjects: removeStrayObjects,
 
   async changeValues(ctx, release, patch, missing) {
     await helmDelivery.pause(ctx, release);
@@ -112,17 +114,20 @@ export const helmDelivery: Delivery = {
   },
 
   // The other upgrade is accepted, and the migration's values go on top of its values.
-  async repair(ctx, hasOtherValues) {
-    if (!hasOtherValues) return;
+  async reclaim(ctx, hasOtherValues) {
+    if (!hasOtherValues) return false;
     const { lastApply } = await helmDelivery.waitIdle(ctx);
     await writePauseSecret(ctx, { [REVISION_ANNOTATION]: String(lastApply.generation) });
-    await upgradeRelease(ctx);
+    return true;
   },
 
   async apply(ctx, missing) {
     logProgress(ctx, "waiting for Helm to upgrade the release");
     await upgradeRelease(ctx);
     await untilApplied(ctx, "Helm's changes to show in the cluster", missing);
+    // Helm now has the old values, so this clears the stored removals, which would also hit values that the user adds.
+    const release = await readRelease(ctx.kube, ctx.input);
+    if (!wantsRaft(release)) await helmDelivery.restoreValues(ctx, release);
   },
 };
 

@@ -1,49 +1,60 @@
-// Cleans up after a failed Helm upgrade to Raft. Helm keeps what a failed upgrade has added, because the next
-// upgrade only compares with the last successful revision. Without this cleanup, after a rollback the chart's
-// PodDisruptionBudget for one server would block every node drain, and the UI Service would still select a
-// leader.
-import { nameOf } from "../../cluster/fields";
+// Removes what the Helm values for Raft have added to the release, once the old values are applied again. Helm keeps what
+// a failed upgrade has added, because the next upgrade only compares with the last successful revision, and other tools
+// remove nothing at all. The chart's PodDisruptionBudget for one server would then block every node drain, and the UI
+// Service would still select a leader.
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { at, nameOf } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { collectionPath } from "../../cluster/paths";
+import { collectionPath, statefulSetsPath } from "../../cluster/paths";
 import { record } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
-import { helmOwnerOf, recordedRelease, type HelmName } from "./helmName";
-import { helmRecord, helmRevisions } from "./helmRecord";
-import { wantsRaft, type Release, helmReleaseOf } from "../release";
+import { helmOwnerOf, recordedRelease } from "./helmName";
+import { deployedOf, helmRecord, helmRevisions, type HelmRevision } from "./helmRecord";
+import { wantsRaft, helmReleaseOf } from "../release";
+import { readRelease } from "../releaseReader";
 import { objectsOf } from "./manifestDrift";
 import { exactPatch } from "../values/originalValues";
+import { addedObjects } from "../values/addedObjects";
+import { NODE_ID, nodeIdPatch } from "../values/raftObjects";
 import { kubectl, type Command } from "../../config/commands";
+import { NOTE } from "../../run/stepEvents";
+import { liveObject } from "../edits/liveObject";
 import { ifForbidden } from "../ifForbidden";
 
-/** These kinds are never cleaned up, because they contain data or changing them restarts the server. */
+/** These kinds are never deleted or patched from a manifest, because they contain data or run the server. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];
+const INSTANCE = "app.kubernetes.io/instance";
 
-/**
- * Removes the objects and fields that failed upgrades to Raft have left behind. Where this user lacks the
- * permission, it prints the kubectl commands instead.
- */
-export async function removeStrayObjects(ctx: StepContext, release: Release): Promise<void> {
-  if (release.helmRecord === undefined) return;
-  const { dependency } = helmReleaseOf(ctx.input);
+/** An object to delete, or to change by a merge patch. */
+interface Leftover {
+  readonly object: KubeObject;
+  readonly patch?: object | undefined;
+}
+
+/** Where this user lacks the permission to remove something, it prints the kubectl commands instead. */
+export async function removeStrayObjects(ctx: StepContext): Promise<void> {
+  const release = await readRelease(ctx.kube, ctx.input);
   const place = recordedRelease(ctx.input, release);
-  const revisions = await helmRevisions(ctx.kube, place).catch(ifForbidden([]));
-  const deployed = revisions.at(-1);
-  if (deployed?.status !== "deployed") return;
-  const wanted = byId(objectsOf(helmRecord(deployed).manifest));
-  const failedObjects = revisions
-    .filter(({ status }) => status === "failed")
-    .map(helmRecord)
-    .filter(({ config }) =>
-      wantsRaft({ values: record(dependency === undefined ? config : config[dependency]) }),
-    )
-    .flatMap(({ manifest }) => objectsOf(manifest));
+  const revisions = release.helmRecord ? await helmRevisions(ctx.kube, place).catch(ifForbidden([])) : [];
+  const deployed = deployedOf(revisions);
+  const wanted = byId(deployed === undefined ? [] : objectsOf(helmRecord(deployed).manifest));
+  const set = await ctx.kube.get<V1StatefulSet>(
+    `${statefulSetsPath(ctx.input.namespace)}/${ctx.input.release}`,
+  );
+  const ofUpgrades = deployed === undefined ? [] : leftByUpgrades(ctx, revisions, wanted, set);
+  const added = (await addedSinceStart(ctx, set)).filter(([id]) => !wanted.has(id));
   const commands: Command[] = [];
-  for (const [id, object] of byId(failedObjects)) {
-    const own = wanted.get(id);
-    const patch = own && removals(exactPatch(record(object), record(own)) ?? {});
-    if (KEPT.includes(object.kind ?? "") || (own !== undefined && patch === undefined)) continue;
+  for (const [id, { object, patch }] of new Map([...ofUpgrades, ...added])) {
+    const path = `${collectionPath(object, ctx.input.namespace)}/${nameOf(object)}`;
     try {
-      await removeLeftover(ctx, place.name, object, patch);
+      const live = await ctx.kube.find<KubeObject>(path);
+      const isOurs = helmOwnerOf(live ?? {}) === place.name || added.some(([other]) => other === id);
+      if (live === undefined || !isOurs) continue;
+      if (patch !== undefined) await ctx.kube.mergePatch(path, patch);
+      else {
+        await ctx.kube.remove(path, { preconditions: { uid: live.metadata?.uid } });
+        ctx.log(`removed ${object.kind} ${nameOf(object)}, which the values for Raft had added`, [], NOTE);
+      }
     } catch (error) {
       const args =
         patch === undefined
@@ -54,27 +65,64 @@ export async function removeStrayObjects(ctx: StepContext, release: Release): Pr
   }
   if (commands.length > 0)
     ctx.log(
-      "your user may not remove everything that the failed upgrade to Raft has left. Have somebody with more permissions run:",
+      "your user may not remove everything that the Helm values for Raft have added. Have somebody with more permissions run:",
       commands,
     );
 }
 
-/**
- * Patches or deletes a leftover object, but only if it belongs to this Helm release.
- * @param patch the merge patch, or undefined to delete the object
- */
-async function removeLeftover(
-  ctx: StepContext,
-  owner: HelmName,
-  object: KubeObject,
-  patch: object | undefined,
-): Promise<void> {
-  const path = `${collectionPath(object, ctx.input.namespace)}/${nameOf(object)}`;
-  const live = await ctx.kube.find<KubeObject>(path);
-  if (live === undefined || helmOwnerOf(live) !== owner) return;
-  if (patch !== undefined) return void (await ctx.kube.mergePatch(path, patch));
-  await ctx.kube.remove(path, { preconditions: { uid: live.metadata?.uid } });
-  ctx.log(`removed ${object.kind} ${nameOf(object)}, which the failed upgrade to Raft had left`);
+/** Compares the manifests of the failed upgrades to Raft with the deployed one. */
+function leftByUpgrades(
+  { input }: StepContext,
+  revisions: readonly HelmRevision[],
+  wanted: ReadonlyMap<string, KubeObject>,
+  set: V1StatefulSet,
+): [string, Leftover][] {
+  const { dependency } = helmReleaseOf(input);
+  const objects = revisions
+    .filter(({ status }) => status === "failed")
+    .map(helmRecord)
+    .filter(({ config }) =>
+      wantsRaft({ values: record(dependency === undefined ? config : config[dependency]) }),
+    )
+    .flatMap(({ manifest }) => objectsOf(manifest));
+  return [...byId(objects)].flatMap(([id, object]): [string, Leftover][] => {
+    const own = wanted.get(id);
+    if (own?.kind === "StatefulSet" && nameOf(own) === input.release) {
+      // Only with the strategy OnDelete does a change of the pod template restart nothing.
+      const isStray = hasNodeId(set) && !hasNodeId(own);
+      return isStray && set.spec?.updateStrategy?.type === "OnDelete"
+        ? [[id, { object, patch: nodeIdPatch(set, false) }]]
+        : [];
+    }
+    const patch = own && removals(exactPatch(record(object), record(own)) ?? {});
+    return KEPT.includes(object.kind ?? "") || (own !== undefined && patch === undefined)
+      ? []
+      : [[id, { object, patch }]];
+  });
+}
+
+/** Finds the chart's objects for Raft that the release has got since the migration began. That needs no record of Helm. */
+async function addedSinceStart(
+  { kube, input, journal }: StepContext,
+  set: V1StatefulSet,
+): Promise<[string, Leftover][]> {
+  const [first] = await journal.entries();
+  const instance = set.metadata?.labels?.[INSTANCE];
+  if (first === undefined || instance === undefined) return [];
+  const live = await Promise.all(
+    addedObjects(input.release).map((one) => liveObject(kube, input.namespace, one)),
+  );
+  const isNew = ({ metadata }: KubeObject): boolean =>
+    metadata?.labels?.[INSTANCE] === instance &&
+    new Date(metadata.creationTimestamp ?? 0) > new Date(first.time);
+  return [...byId(live.filter((one) => typeof one !== "string").filter(isNew))].map(([id, object]) => [
+    id,
+    { object },
+  ]);
+}
+
+function hasNodeId(set: object): boolean {
+  return JSON.stringify(at(set, "spec", "template")).includes(`"${NODE_ID}"`);
 }
 
 function byId(objects: readonly KubeObject[]): Map<string, KubeObject> {

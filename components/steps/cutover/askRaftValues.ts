@@ -4,38 +4,22 @@
 // After: that tool has applied the Helm values for Raft, as the preview showed them. The server is still
 // running, and reads the new config at its next start. Until the data is copied, a placeholder in place of
 // vault.db (the guard) makes every start on Raft fail. Argo CD's automatic sync is paused.
-import { isRenderedFrom } from "../../openbao/config/configValue";
-import { haRaftConfig } from "../../openbao/config/targetValues";
 import { deliveryOf } from "../../release/deliveryOf";
-import { keepFileConfig } from "../../release/pause/fileConfig";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
-import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
-import {
-  Refused,
-  type Facts,
-  type Step,
-  type StepContext,
-  type Observation,
-  FORGET_STEPS,
-} from "../../run/step";
-import { until, keepWaiting } from "../../run/until";
+import { Refused, type Facts, type Step, type Observation, FORGET_STEPS } from "../../run/step";
 import { labelActive } from "../../server/activeLabel";
-import { renderedText } from "../../server/renderedConfig";
 import { setGuard } from "../../server/volumeGuard";
-import { hasNodeId, readServerState } from "../../server/serverState";
-import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
-import { rememberObjects } from "../../release/edits/objectsBefore";
-import { withdrawOnRefusal } from "./withdrawRaftValues";
-import { startTimeLimit } from "../../openbao/quota/rateLimited";
+import { readServerState } from "../../server/serverState";
+import { refuseUnplannedChanges } from "../editGuard";
+import { recordOldObjects } from "./applyRaftValues";
+import { askForRaftValues, describeMissingValues } from "./awaitRaftValues";
+import { withdrawAfter } from "./withdrawRaftValues";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
     "ask-raft-values": { file: "askRaftValues"; facts: OnNode & Values & { moved: boolean } };
   }
 }
-
-/** How often the waiting step looks for new edits, which the user's apply would undo, too. */
-const REFRESH_SECONDS = 3;
 
 export const askRaftValues: Step<"ask-raft-values"> = {
   id: "ask-raft-values",
@@ -79,15 +63,11 @@ export const askRaftValues: Step<"ask-raft-values"> = {
   async act(ctx) {
     const current = await readServerState(ctx);
     const { isMigrated, pod0 } = current;
-    if (!current.valuesSelectRaft) {
-      await refuseLosingEdits(ctx);
-      await rememberObjects(ctx);
-    }
-    await keepFileConfig(ctx);
+    await recordOldObjects(ctx);
     await labelActive(ctx, current, true);
     if (!isMigrated) await setGuard(ctx, "raft", pod0?.spec?.nodeName);
-    await untilApplied(ctx);
-    await withdrawOnRefusal(ctx, () => refuseUnplannedChanges(ctx));
+    await askForRaftValues(ctx);
+    await refuseUnplannedChanges(ctx);
     if (!isMigrated) await deliveryOf(ctx.input).pauseAutoSync?.(ctx);
   },
 
@@ -96,50 +76,6 @@ export const askRaftValues: Step<"ask-raft-values"> = {
     if (problem === undefined) return { rendered: "raft" };
     throw new Refused(`somebody has reverted the Helm values for Raft: ${problem}. Apply them again`, "F53");
   },
+
+  recover: withdrawAfter,
 };
-
-async function untilApplied(ctx: StepContext): Promise<void> {
-  if ((await describeMissingValues(ctx)) === undefined) return;
-  const why = "OpenBao is available on file storage, and stays available until its data is migrated.";
-  await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
-  const what = "your deployment tool to apply the Helm values for Raft";
-  let labelledUid = (await readServerState(ctx)).pod0?.metadata?.uid;
-  let isRefreshDue = startTimeLimit(REFRESH_SECONDS);
-  await until(what, ctx.input.podTimeoutSeconds, async () => {
-    // If the pod was replaced while the step waits for the user, the new pod lacks the label that marks it as
-    // active.
-    const current = await readServerState(ctx);
-    if (current.status0 !== undefined && current.pod0?.metadata?.uid !== labelledUid) {
-      await labelActive(ctx, current, true);
-      labelledUid = current.pod0?.metadata?.uid;
-    }
-    if (!current.valuesSelectRaft && isRefreshDue()) {
-      await rememberObjects(ctx);
-      isRefreshDue = startTimeLimit(REFRESH_SECONDS);
-    }
-    const problem = await describeMissingValues(ctx);
-    return problem === undefined ? { value: true } : { seen: problem };
-  }).catch(
-    keepWaiting(
-      "The server keeps running, so there is no hurry. Apply the values that are shown above. From then on, a server that restarts stays down until this stage continues.",
-    ),
-  );
-}
-
-/**
- * Describes how the live objects differ from the Helm values for Raft that the preview showed. Returns
- * undefined if the values are applied.
- */
-async function describeMissingValues(ctx: StepContext): Promise<string | undefined> {
-  const { statefulSet, valuesSelectRaft } = await readServerState(ctx);
-  if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
-  const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
-  if (!isRenderedFrom(await renderedText(ctx), wanted))
-    return "the config in the server's ConfigMap differs from server.ha.raft.config in the values that are shown above";
-  const replicas = statefulSet.spec?.replicas ?? 0;
-  if (replicas > 1)
-    return `the StatefulSet has ${replicas} replicas: set server.ha.replicas to 1 until stage replicas`;
-  return hasNodeId(statefulSet.spec?.template)
-    ? undefined
-    : "the pods get no node id: set server.ha.raft.setNodeId to true";
-}

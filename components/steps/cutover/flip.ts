@@ -7,13 +7,15 @@ import { hasCopyContainer } from "../../cluster/copyContainer";
 import { removeCopyContainer } from "../../server/copyInPod";
 import { waitForFirstAnswer } from "./firstAnswer";
 import { deliveryOf } from "../../release/deliveryOf";
-import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
+import { pauseIfLeftResumed } from "../../release/applyRelease";
+import { convergeRelease } from "../convergeRelease";
 import { repeatMigrateJob, mayHaveServed } from "./repeatMigrateJob";
 import { hasResumed, isPaused } from "../../release/pause/pauseRecord";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
 import { wantedReplicas } from "../../release/release";
 import { rendersRaft } from "../../server/renderedConfig";
+import { readStatefulSet } from "../../server/serverPods";
 import { scale } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
@@ -68,25 +70,16 @@ export const flip: Step<"flip"> = {
     await removeCopyContainer(ctx);
     if (hasCopiedInPod(current) && (await rendersRaft(ctx))) return;
     if (await needsNewVerification(ctx, current)) await repeatMigrateJob(ctx);
-    const replicas = wantedReplicas(current.release);
     // Set the replicas explicitly. The chart's default is 3, which would start three empty nodes at once
     // (H5).
-    if (!current.isMigrated && replicas !== 1) {
+    if (!current.isMigrated && wantedReplicas(current.release) !== 1)
       await deliveryOf(ctx.input).patchValues(ctx, { server: { ha: { replicas: 1 } } });
-    }
     const applied = !current.isMigrated && (await onlyNeedsScaling(ctx, current));
     if (applied && (await mayHaveServed(ctx, current))) await repeatMigrateJob(ctx);
-    if (applied) {
-      await pauseIfLeftResumed(ctx);
-      // The values are applied already, so applying the release again might not start the server.
+    await (applied ? pauseIfLeftResumed(ctx) : convergeRelease(ctx, { storage: "raft" }, true));
+    // An apply does not start the server if the values have the same replica count as before.
+    if ((await readStatefulSet(ctx)).spec?.replicas === 0)
       await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
-      return;
-    }
-    await applyRelease(ctx, async () => {
-      const now = await readServerState(ctx);
-      if (!(await rendersRaft(ctx))) return "the server's ConfigMap still selects file storage";
-      return (now.statefulSet.spec?.replicas ?? 0) > 0 ? undefined : "the StatefulSet still has no replica";
-    });
   },
 
   async verify(ctx): Promise<Facts<"flip">> {

@@ -19,9 +19,7 @@ import { outageSteps, preStopSteps } from "../../run/plan";
 import { actAndRecord } from "../runStep";
 import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
 import { applyRaftValues, isGoingDown } from "./applyRaftValues";
-import { askRaftValues } from "./askRaftValues";
-import { withdrawOnRefusal } from "./withdrawRaftValues";
-import { wasFileConfigRestored } from "../../release/pause/fileConfig";
+import { withdrawAfter } from "./withdrawRaftValues";
 import { failureTexts, migrateJob } from "./runMigrateJob";
 import { refuseUnsuitableConfig } from "./suitableConfig";
 import { refuseUntriedConfig } from "./triedConfig";
@@ -49,8 +47,6 @@ declare module "../../cluster/stepFacts" {
         replicas: number;
         /** True if any restart of the server from now on copies the data, whether or not a run watches. */
         copiesInPod: boolean;
-        /** True in a refusal after the Helm values were applied. The guard stays on the volume until a rollback. */
-        leavesGuard: boolean;
       };
     };
   }
@@ -136,7 +132,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     await refuseUnready(ctx, pod0?.spec?.nodeName);
     // Check this before the Helm values are applied, because with updateStrategy RollingUpdate applying them
     // already replaces the pod.
-    if (isUp) await withdrawOnRefusal(ctx, () => proveSoleSuccessor(ctx, "cutover"));
+    if (isUp) await proveSoleSuccessor(ctx, "cutover");
     await refuseUnwatchedOutage(() => staysAvailable(ctx));
     // With updateStrategy RollingUpdate, the Helm values begin the outage.
     if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") outlastLostConnection();
@@ -146,7 +142,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       );
     if (ctx.input.path.fromFileStorage && (await prepareCopy(ctx, current)))
       return restartServer(ctx, pod0?.metadata?.uid);
-    await withdrawOnRefusal(ctx, () => stopAllServers(ctx, "cutover", () => beginOutage(ctx, "run")));
+    await stopAllServers(ctx, "cutover", () => beginOutage(ctx, "run"));
   },
 
   async verify(ctx, restarted): Promise<Facts<"stop">> {
@@ -155,6 +151,8 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     await waitUntilStopped(ctx);
     return { replicas: 0 };
   },
+
+  recover: withdrawAfter,
 
   next: (path) => outageSteps(path).map(({ script }) => loadStep(script)),
 };
@@ -165,20 +163,16 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
  * @returns false if the pod cannot have that container
  */
 async function prepareCopy(ctx: StepContext, current: ServerState): Promise<boolean> {
-  // Pulumi does not repeat the step that asks for the values if they were taken back after it had finished.
-  if (!current.valuesSelectRaft && wasFileConfigRestored(current.release))
-    await actAndRecord(askRaftValues, { ...ctx, input: { ...ctx.input, step: askRaftValues.id } });
   await applyRaftValues(ctx, current);
-  if (await staysAvailable(ctx))
-    await withdrawOnRefusal(ctx, async () => {
-      await refuseUnplannedChanges(ctx);
-      await proveSoleSuccessor(ctx, "cutover");
-      await refuseUntriedConfig(ctx);
-      await refuseUnsuitableConfig(ctx);
-      await holdVolumes(ctx);
-      // The issuers are read once more, as late as possible. Step restore-issuer notices a change that this has missed.
-      await recordOldIssuers(ctx).catch(throwIfStopped);
-    });
+  if (await staysAvailable(ctx)) {
+    await refuseUnplannedChanges(ctx);
+    await proveSoleSuccessor(ctx, "cutover");
+    await refuseUntriedConfig(ctx);
+    await refuseUnsuitableConfig(ctx);
+    await holdVolumes(ctx);
+    // The issuers are read once more, as late as possible. Step restore-issuer notices a change that this has missed.
+    await recordOldIssuers(ctx).catch(throwIfStopped);
+  }
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   const obstacle = await addCopyContainer(ctx, {
@@ -203,7 +197,7 @@ async function restartServer(ctx: StepContext, oldUid: string | undefined): Prom
   // Something else may have replaced the pod a moment ago.
   const isOld = pod0 !== undefined && (pod0.metadata?.uid === oldUid || copyStateOf(pod0) === undefined);
   if (isOld)
-    await withdrawOnRefusal(ctx, () => replacePod(ctx, name, pod0.metadata?.uid ?? "", begin)).catch(
+    await replacePod(ctx, name, pod0.metadata?.uid ?? "", begin).catch(
       adviseOnTimeout(lostNodeRemedy([name])),
     );
   else await begin();

@@ -1,5 +1,4 @@
-// Proves that the Raft config suits the store as it is now. Its Helm values may have waited days for their merge, or
-// an earlier release may have applied them.
+// Proves that the config that the chart has rendered for Raft suits the store as it is now.
 import { cacheSetting, DISABLE_CACHE_LINE } from "../../openbao/config/cacheSetting";
 import { deployedOptions } from "../../openbao/config/deployedOptions";
 import { DEFAULT_MAX_ENTRY_BYTES, entryBytes } from "../../run/entrySize";

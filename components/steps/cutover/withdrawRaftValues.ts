@@ -1,70 +1,83 @@
-// Takes the Helm values for Raft back if a proof fails after they were applied. With those values and without its data
-// on Raft, the old server would stay down after its next restart.
-import { rollback } from "../../config/commands";
-import { remedyOf, type RemedyPart } from "../../config/remedy";
+// Takes the Helm values for Raft back if the cutover ends before it has stopped the old server. With those values and
+// without its data on Raft, that server would stay down after its next restart.
+import { isEntryOf } from "../../cluster/journal";
+import { LeaseHeld } from "../../cluster/lease";
+import { own } from "../../config/commands";
+import { remedyOf, withRemedy, type RemedyPart } from "../../config/remedy";
+import { isLeftResumed } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { restoreFileConfig } from "../../release/pause/fileConfig";
-import { readRelease } from "../../release/releaseReader";
-import { Refused, type Facts, type StepContext } from "../../run/step";
+import { isPaused } from "../../release/pause/pauseRecord";
+import { whilePaused } from "../../release/pause/pauseWatch";
+import { Refused, type StepContext } from "../../run/step";
 import { removeCopyContainer } from "../../server/copyInPod";
+import { endBackOff } from "../../server/podControl";
 import { rendersRaft } from "../../server/renderedConfig";
-import { readServerState } from "../../server/serverState";
+import { hasNodeId, readServerState } from "../../server/serverState";
+import { convergeRelease } from "../convergeRelease";
 import { isGoingDown } from "./applyRaftValues";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";
 
 /**
- * Runs `proof`. If it refuses while the old server still runs, the server gets its config for file storage back. The
- * placeholder in place of vault.db (the guard) stays, because a server on file storage ignores it.
- * @throws Refused with the proof's reason, and with what a restart of the server would do now
+ * Takes the values back after a step has failed, whatever the cause, and adds to the error's remedy what a restart of
+ * the server would do now. It leaves a release alone that another run or somebody else (F53) has taken over.
  */
-export async function withdrawOnRefusal(ctx: StepContext, proof: () => Promise<void>): Promise<void> {
-  try {
-    await proof();
-  } catch (error) {
-    // After F53, somebody else controls the release.
-    if (!(error instanceof Refused) || error.hazard === "F53" || !(await isAheadOfServer(ctx))) throw error;
-    await removeCopyContainer(ctx);
-    // A pod that has started with that container in the meantime may already have the data on Raft.
-    if (!(await isAheadOfServer(ctx))) throw error;
-    const [outcome, ...advice] = await withdraw(ctx).catch((failure: unknown): Outcome => {
-      const cause = failure instanceof Refused ? failure.why : (failure as Error).message;
-      return [
-        `DO NOT RESTART the server: it would stay down, because its config selects Raft and could not be restored (${cause})`,
-        "If you cannot continue soon, roll back. That does not stop the server:",
-        rollback("keep-writes"),
-      ];
-    });
-    const remedy = [...remedyOf(error), ...advice];
-    const facts: Facts<"stop"> = { ...error.observed, leavesGuard: true };
-    throw new Refused(`${error.why}. ${outcome}`, error.hazard, remedy).withFacts(facts);
-  }
+export async function withdrawAfter(ctx: StepContext, error: Error): Promise<void> {
+  if (error instanceof LeaseHeld || (error instanceof Refused && error.hazard === "F53")) return;
+  if (!(await hasValuesAheadOfData(ctx).catch(() => false))) return;
+  const outcome = await whilePaused(ctx, withdrawRaftValues).catch(async (failure: Error) => {
+    const cause = failure instanceof Refused ? failure.why : failure.message;
+    return (await rendersRaft(ctx).catch(() => true))
+      ? [
+          `DO NOT RESTART the server: it would stay down, because its config selects Raft and could not be restored (${cause}). This command tries again:`,
+          own("repair"),
+        ]
+      : [
+          `The server's config selects file storage, but other objects may have the values for Raft (${cause}).`,
+        ];
+  });
+  withRemedy(error, [...remedyOf(error), ...outcome]);
 }
 
-type Outcome = readonly [sentence: string, ...advice: RemedyPart[]];
-
-/** Returns true if the server config selects Raft, and the old server keeps running on file storage. */
-async function isAheadOfServer(ctx: StepContext): Promise<boolean> {
-  const now = await readServerState(ctx);
-  return now.status0?.storageType === "file" && !isGoingDown(ctx, now) && (await rendersRaft(ctx));
+/**
+ * Returns true if the paused release has values for Raft, while the old server's pod runs on file storage, or would do so
+ * with its old config. A server that these values are replacing gets back faster if the cutover continues.
+ */
+export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
+  if (!ctx.input.path.fromFileStorage) return false;
+  const [now, entries] = await Promise.all([readServerState(ctx), ctx.journal.entries()]);
+  const { release, statefulSet, pod0, status0 } = now;
+  const isStopped =
+    entries.some(isEntryOf("stop", "done", "found")) ||
+    statefulSet.spec?.replicas === 0 ||
+    pod0?.metadata?.deletionTimestamp !== undefined;
+  if (isStopped || isGoingDown(ctx, now) || !(isPaused(release) || isLeftResumed(release))) return false;
+  const hasOldPod =
+    status0 === undefined ? !hasNodeId(statefulSet.spec?.template) : status0.storageType === "file";
+  return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)));
 }
 
-async function withdraw(ctx: StepContext): Promise<Outcome> {
+/**
+ * Gives the server its config for file storage back. The placeholder in place of vault.db (the guard) stays, because a
+ * server on file storage ignores it.
+ * @returns what was done, and what the user has to do
+ */
+export async function withdrawRaftValues(ctx: StepContext): Promise<RemedyPart[]> {
   const delivery = deliveryOf(ctx.input);
+  await removeCopyContainer(ctx);
+  // A pod that has started with that container in the meantime may already have the data on Raft.
+  if (!(await hasValuesAheadOfData(ctx))) return [];
   if (delivery.userAppliesValues) {
     await delivery.pauseAutoSync?.(ctx);
     await restoreFileConfig(ctx);
-    return [
-      "The server's ConfigMap was set back to file storage, and the server keeps running",
-      REVERT_VALUES,
-    ];
+  } else {
+    await convergeRelease(ctx, { storage: "file" });
+    await delivery.removeRaftObjects(ctx);
   }
-  await delivery.restoreValues(ctx, await readRelease(ctx.kube, ctx.input));
-  await delivery.apply(ctx, async () =>
-    (await rendersRaft(ctx)) ? "the server's ConfigMap still selects Raft" : undefined,
-  );
-  // The second call finds nothing to undo. It clears the stored removals, which would also hit values that the user adds.
-  await delivery.restoreValues(ctx, await readRelease(ctx.kube, ctx.input));
-  return ["The Helm values for Raft were taken back, and the server keeps running on file storage"];
+  await endBackOff(ctx, `${ctx.input.release}-0`);
+  return delivery.userAppliesValues
+    ? ["The server's ConfigMap was set back to file storage.", REVERT_VALUES]
+    : ["The Helm values for Raft were taken back, and the server stays on file storage."];
 }

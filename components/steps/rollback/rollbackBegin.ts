@@ -3,6 +3,7 @@
 // After: the deployment tool and the CronJobs are paused, and the journal records that a rollback is under
 // way. No restart of the server begins a copy to Raft. The migration cannot continue until the rollback ends.
 import { isEntryOf, isForward } from "../../cluster/journal";
+import { isLeftResumed } from "../../release/applyRelease";
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord";
 import { pauseAll, waitUntilIdle } from "../../release/pause/pausing";
@@ -54,7 +55,12 @@ export const rollbackBegin: Step<"rollback-begin"> = {
       };
     }
     if (isPaused(release) && (await hasBegun(ctx))) return { state: "done", observed: { begun: true } };
-    if (status0?.storageType === "file" && !valuesSelectRaft && !isPaused(release)) {
+    if (
+      status0?.storageType === "file" &&
+      !valuesSelectRaft &&
+      !isPaused(release) &&
+      !isLeftResumed(release)
+    ) {
       if (!status0.sealed) return nothingDone("it serves from file storage, and nothing is paused");
       // The store was already lost before the migration (migration method restore, from a snapshot file), so a
       // rollback cannot bring it back.

@@ -1,12 +1,11 @@
 // Step rollback-resume resumes the deployment tool and the CronJobs, and ends the rollback.
 // Before: openbao-0 is available on file storage, with the old Helm values.
 // After: the paused objects are resumed if Git is known to select the standalone server. Otherwise they stay
-// paused, and the journal records why. The stored content inventories are removed, and so are objects that a
-// failed Helm upgrade has left. The rollback has ended.
+// paused, and the journal records why. The stored content inventories are removed, and so are objects that
+// only the values for Raft render. The rollback has ended.
 import { removeInventories } from "../../openbao/inventory/inventoryStore";
 import { checkGitIsStandalone } from "../land/gitProof";
 import { isPaused } from "../../release/pause/pauseRecord";
-import { removeStrayObjects } from "../../release/record/strayObjects";
 import { labelActive } from "../../server/activeLabel";
 import { rendersRaft } from "../../server/renderedConfig";
 import { resumeWithoutRestart } from "../land/resuming";
@@ -37,8 +36,7 @@ export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> =
     const current = await readServerState(ctx);
     const { release } = current;
     await labelActive(ctx, current, false);
-    await removeStrayObjects(ctx, release);
-    await deliveryOf(ctx.input).removeRaftObjects?.(ctx);
+    await deliveryOf(ctx.input).removeRaftObjects(ctx);
     const proof = await checkGitIsStandalone(ctx, release);
     if (!proof.standalone) {
       ctx.log(`the release stays paused: ${proof.why}`, proof.remedy);

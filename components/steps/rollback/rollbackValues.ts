@@ -3,8 +3,8 @@
 // After: the release has its old values again. They have been applied once, the release is paused
 // again, and the StatefulSet has one replica.
 import { deliveryOf } from "../../release/deliveryOf";
-import { readRelease } from "../../release/releaseReader";
-import { applyRelease, pauseIfLeftResumed, isLeftResumed } from "../../release/applyRelease";
+import { isLeftResumed } from "../../release/applyRelease";
+import { convergeRelease } from "../convergeRelease";
 import { originalValues } from "../../release/values/originalValues";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { rendersRaft } from "../../server/renderedConfig";
@@ -70,17 +70,8 @@ export const rollbackValues: Step<"rollback-values"> = {
 
   async act(ctx) {
     const { namespace, release: name } = ctx.input;
-    await pauseIfLeftResumed(ctx);
-    const { release, status0, pod0 } = await readServerState(ctx);
-    await deliveryOf(ctx.input).restoreValues(ctx, release);
-    // Check both the server's ConfigMap and the Helm release. An upgrade that failed halfway may have
-    // restored the ConfigMap while Helm still has the values for Raft.
-    const { isApplied } = deliveryOf(ctx.input);
-    if ((await rendersRaft(ctx)) || !isApplied(await readRelease(ctx.kube, ctx.input))) {
-      await applyRelease(ctx, async () =>
-        (await rendersRaft(ctx)) ? "the server's ConfigMap still selects Raft" : undefined,
-      );
-    }
+    const { status0, pod0 } = await readServerState(ctx);
+    await convergeRelease(ctx, { storage: "file" });
     // A server that still runs on file storage was never stopped, so step rollback-swap had nothing to do.
     // That step normally removes the guard (the placeholder for vault.db that blocks a start on Raft), so
     // remove it here.
@@ -105,12 +96,12 @@ export const rollbackValues: Step<"rollback-values"> = {
   },
 };
 
-/** Returns true if step stop has taken the values back by itself, so that only the guard remains to be removed. */
+/** Returns true if step stop may have set the guard, which stays when the values for Raft are taken back. */
 async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {
   if (!isPaused(release) || status0?.storageType !== "file") return false;
   const entries = await journal.entries();
   const since = entries.slice(
     entries.findLastIndex(isEntryOf(["rollback-swap", "rollback-values"], "done")) + 1,
   );
-  return since.filter(isEntryOf("stop")).some(({ observed }) => observed.leavesGuard === true);
+  return since.some(isEntryOf("stop", "act"));
 }

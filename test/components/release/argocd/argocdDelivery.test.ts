@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { convergeRelease } from "../../../../components/steps/convergeRelease";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -183,12 +184,13 @@ describe("delivery argocd: applying values", () => {
 });
 
 describe("delivery argocd: somebody else's sync during the pause (F53)", () => {
-  it("is reported with the user's name, and the stored sync repairs it", async () => {
+  it("is reported with the user's name, and a sync of the desired values repairs it", async () => {
     const fixture = await new ArgocdFixture("flip").withAllNodes();
     assert.equal(await pauseBroken(fixture.context), undefined);
     fixture.argo.syncAs("ann");
     assert.match((await pauseBroken(fixture.context))?.why ?? "", /^the user "ann" synced/);
-    await argocdDelivery.repair(fixture.context, false);
+    assert.equal(await argocdDelivery.reclaim(fixture.context, false), true);
+    await convergeRelease(fixture.context, { storage: "raft" }, true);
     assertProtected(fixture);
     assert.deepEqual(
       [await pauseBroken(fixture.context), await rendersRaft(fixture.context)],
@@ -201,7 +203,8 @@ describe("delivery argocd: somebody else's sync during the pause (F53)", () => {
     fixture.argo.outcome = { phase: "Running", message: "waiting for healthy state" };
     fixture.argo.syncAs("ann");
     fixture.argo.outcome = undefined;
-    await argocdDelivery.repair(fixture.context, true);
+    assert.equal(await argocdDelivery.reclaim(fixture.context, true), true);
+    await convergeRelease(fixture.context, { storage: "raft" }, true);
     assertProtected(fixture);
     assert.equal(fixture.argo.syncs.length, 2);
   });

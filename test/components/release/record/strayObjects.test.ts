@@ -30,22 +30,21 @@ async function afterFailedUpgrade(values: object = RAFT_VALUES) {
     .put(BUDGET, ofHelm);
   fixture.kube.put(`${SERVICES}/openbao-standby`, { metadata: { labels: { made: "by hand" } } });
   const context = fixture.context;
-  const release = await fixture.readRelease();
   const removed = () => fixture.kube.writes.filter(({ verb }) => verb === "remove").map(({ path }) => path);
-  return { kube: fixture.kube, context, release, said: fixture.said, removed };
+  return { kube: fixture.kube, context, said: fixture.said, removed };
 }
 
 describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
   it("are removed by the rollback, unless the release still has them or Helm has not made them", async () => {
-    const { context, release, removed } = await afterFailedUpgrade();
-    await removeStrayObjects(context, release);
-    await removeStrayObjects(context, release);
+    const { context, removed } = await afterFailedUpgrade();
+    await removeStrayObjects(context);
+    await removeStrayObjects(context);
     assert.deepEqual(removed(), [`${SERVICES}/openbao-active`, BUDGET]);
   });
 
   it("include fields, such as the label by which the UI's Service looks for a leader", async () => {
-    const { kube, context, release } = await afterFailedUpgrade();
-    await removeStrayObjects(context, release);
+    const { kube, context } = await afterFailedUpgrade();
+    await removeStrayObjects(context);
     const patches = kube.writes
       .filter(({ verb }) => verb === "mergePatch")
       .map(({ path, body }) => [path, body]);
@@ -53,15 +52,15 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
   });
 
   it("do not include those of a failed upgrade of the user's own", async () => {
-    const { context, release, removed } = await afterFailedUpgrade(STANDALONE);
-    await removeStrayObjects(context, release);
+    const { context, removed } = await afterFailedUpgrade(STANDALONE);
+    await removeStrayObjects(context);
     assert.deepEqual(removed(), []);
   });
 
   it("are named with the command where this user may not remove them", async () => {
-    const { kube, context, release, said } = await afterFailedUpgrade();
+    const { kube, context, said } = await afterFailedUpgrade();
     kube.fail("remove", BUDGET, 403);
-    await removeStrayObjects(context, release);
+    await removeStrayObjects(context);
     assert.match(
       said.at(-1)!,
       /\n {2}kubectl --context eu -n openbao delete --ignore-not-found poddisruptionbudget\/openbao$/,
@@ -69,9 +68,9 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
   });
 
   it("stay once the run has lost its Lease (F9)", async () => {
-    const { context, release, removed } = await afterFailedUpgrade();
+    const { context, removed } = await afterFailedUpgrade();
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(removeStrayObjects(underLease(context, fence), release), /lost/);
+    await assert.rejects(removeStrayObjects(underLease(context, fence)), /lost/);
     assert.deepEqual(removed(), []);
   });
 });

@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { merged } from "../../../../components/release/values/mergeValues";
+import { raftLayer } from "../../../../components/release/values/raftLayer";
 import { APPLYING_ANNOTATION } from "../../../../components/release/release";
 import { runPhases } from "../../../../components/steps/runStep";
 import { flip } from "../../../../components/steps/cutover/flip";
@@ -52,6 +54,8 @@ function rolledOver(fixture: StepFixture) {
   fixture.kube.patch(STATEFUL_SET, { spec });
 }
 
+const appliedValues = (config: string) => merged(raftLayer(config), { server: { ha: { replicas: 1 } } });
+
 describe("the values for Raft, which step stop has applied while the server still serves", () => {
   it("come after the label of the active Service and the guard of the volume, and before the stop", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
@@ -67,7 +71,7 @@ describe("the values for Raft, which step stop has applied while the server stil
 
   it("are not applied twice where a run died before the stop (hazard F1)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
-      .release(RAFT_VALUES, true)
+      .release(appliedValues('storage "raft" {}'), true)
       .rendered("raft");
     await runPhases(stop, obeyed(fixture));
     assert.deepEqual(told(fixture), ["label", "scale to 0"]);
@@ -75,7 +79,7 @@ describe("the values for Raft, which step stop has applied while the server stil
 
   it("do not lead to the stop if OpenBao refuses what the chart has rendered (hazard F114)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
-      .release(RAFT_VALUES, true)
+      .release(appliedValues('storage "raft" {}'), true)
       .serverConfig('ui = yes\nstorage "raft" { retry_join {} }');
     const context = obeyed(fixture);
     jobsEndInTurn(fixture, "openbao-raft-trial", [25, { said: "Unknown token" }]);
@@ -101,8 +105,9 @@ describe("the values for Raft, which step stop has applied while the server stil
     await assert.rejects(
       runPhases(stop, context),
       prints(
-        /OpenBao is still available.*could not upgrade the release.*\[F54\]/,
-        /describe helmrelease openbao\nTo roll back instead, keeping every write:\n {2}npm run rollback -- prod$/,
+        /could not upgrade the release.*\[F54\]/,
+        /describe helmrelease openbao\nTo roll back instead, keeping every write:\n {2}npm run rollback -- prod\n/,
+        /DO NOT RESTART the server.*\n {2}npm run repair -- prod$/,
       ),
     );
     assert.ok(!told(fixture).includes("scale to 0"));

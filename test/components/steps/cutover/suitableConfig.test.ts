@@ -19,10 +19,10 @@ const LARGE = ["file-copy", { largest: 2_000_000 }] as const;
 
 describe("a Raft config that was applied before the store was examined", () => {
   for (const [[step, facts], hazard, lacks] of [
-    [TRANSIT, "F118", /lacks disable_cache.*were taken back/],
-    [LARGE, "I13", /needs a max_entry_size.*were taken back/],
+    [TRANSIT, "F118", /lacks disable_cache[^]*were taken back/],
+    [LARGE, "I13", /needs a max_entry_size[^]*were taken back/],
   ] as const)
-    it(`is taken back before the stop if it lacks a setting (${hazard})`, async () => {
+    it(`is taken back before the stop if the chart does not render the setting that it lacks (${hazard})`, async () => {
       const fixture = await fixtures["paused"]!(new StepFixture("stop"));
       const recorded = await fixture.context.journal.done(step);
       await fixture

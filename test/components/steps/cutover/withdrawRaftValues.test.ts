@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
 import { valuesRecord } from "../../../../components/release/values/originalValues";
-import { Refused } from "../../../../components/run/step";
+import { Refused, type StepContext } from "../../../../components/run/step";
 import { renderedText, rendersRaft } from "../../../../components/server/renderedConfig";
 import { stop } from "../../../../components/steps/cutover/stop";
-import { withdrawOnRefusal } from "../../../../components/steps/cutover/withdrawRaftValues";
+import { withdrawAfter } from "../../../../components/steps/cutover/withdrawRaftValues";
 import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
 import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
 import { guardOf } from "../../../support/jobsEnd";
@@ -18,9 +18,12 @@ import { fixtures } from "../../../support/fixtures/stepFixtures";
 import { node } from "../../../support/fixtures/workloadObjects";
 import { refuses } from "../../../support/refuses";
 
-const refusal = () => Promise.reject(new Refused("no", "F117"));
+async function failWith(context: StepContext, error: Error = new Refused("no", "F117")): Promise<never> {
+  await withdrawAfter(context, error);
+  throw error;
+}
 
-describe("a refusal after the values for Raft were applied", () => {
+describe("a failure after the values for Raft were applied", () => {
   it("takes them back, and the next run continues", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } })));
@@ -29,7 +32,7 @@ describe("a refusal after the values for Raft were applied", () => {
     const updateNode = () =>
       fixture.kube.put("/api/v1/nodes/node-1", { ...node(1), spec: { unschedulable } });
     fixture.kube.onWrite(({ path }) => path === RELEASE && updateNode());
-    await refuses(runPhases(stop, context), "F117", /cordoned.*were taken back/);
+    await refuses(runPhases(stop, context), "F117", /cordoned[^]*were taken back/);
     assert.equal(await rendersRaft(context), false);
     assert.deepEqual(fixture.kube.writesTo(SCALE), []);
     unschedulable = false;
@@ -44,8 +47,8 @@ describe("a refusal after the values for Raft were applied", () => {
       .rendered("raft");
     annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } })));
     const context = obeyed(fixture);
-    const { observed = {} } = await refuses(withdrawOnRefusal(context, refusal), "F117", /were taken back/);
-    await context.journal.append({ step: "stop", beat: "refused", observed });
+    await context.journal.append({ step: "stop", beat: "act", observed: {} });
+    await refuses(failWith(context), "F117", /were taken back/);
     await runPhases(rollbackValues, context);
     assert.equal(guardOf(fixture), "none");
     assert.equal((await runPhases(rollbackValues, context)).result, "already-done");
@@ -57,20 +60,31 @@ describe("a refusal after the values for Raft were applied", () => {
     await keepFileConfig(fixture.context);
     await fixture.applied().wrote("ask-raft-values", "act");
     await keepFileConfig(fixture.context);
-    await refuses(withdrawOnRefusal(fixture.context, refusal), "F117", /Revert them there/);
+    await refuses(failWith(fixture.context), "F117", /Revert them there/);
     assert.equal(await renderedText(fixture.context), before);
     await assert.rejects(fixture.runAs(rollbackAskValues), /objects still select Raft/);
   });
 
+  for (const [cause, error, isLeft] of [
+    ["an unexpected error", new Error("no"), false],
+    ["a broken pause", new Refused("no", "F53"), true],
+  ] as const)
+    it(`${isLeft ? "leaves them" : "takes them back"} after ${cause}`, async () => {
+      const fixture = await new ExternalFixture("stop").paused();
+      await keepFileConfig(fixture.context);
+      await withdrawAfter(fixture.applied().context, error);
+      assert.equal(await rendersRaft(fixture.context), isLeft);
+    });
+
   it("warns against a restart if the config cannot be restored", async () => {
     const fixture = (await new ExternalFixture("stop").paused()).applied();
-    await refuses(withdrawOnRefusal(fixture.context, refusal), "F117", /DO NOT RESTART[^]*rollback/);
+    await refuses(failWith(fixture.context), "F117", /DO NOT RESTART[^]*repair/);
   });
 
   it("leaves them if the server is already on Raft", async () => {
     const fixture = await new ExternalFixture("stop").paused();
     await keepFileConfig(fixture.context);
-    await refuses(withdrawOnRefusal(fixture.applied().onRaft().context, refusal), "F117");
+    await refuses(failWith(fixture.applied().onRaft().context), "F117");
     assert.equal(await rendersRaft(fixture.context), true);
   });
 });

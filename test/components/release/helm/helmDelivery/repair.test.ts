@@ -23,7 +23,8 @@ describe("the repair of a plain Helm release that has got its old values", () =>
   it("applies the values for Raft on top of the other upgrade, and ends paused", async () => {
     const fixture = await overwritten();
     assert.notEqual(await pauseBroken(fixture.context), undefined);
-    await helmDelivery.repair(fixture.context, true);
+    assert.equal(await helmDelivery.reclaim(fixture.context, true), true);
+    await helmDelivery.apply(fixture.context, async () => undefined);
     const { server, ui } = parse(helm.calls[0]!.stdin);
     assert.deepEqual([server.standalone.enabled, server.ha.enabled, ui], [false, true, { enabled: true }]);
     assert.equal(await pauseBroken(fixture.context), undefined);
@@ -33,7 +34,7 @@ describe("the repair of a plain Helm release that has got its old values", () =>
     const fixture = await overwritten();
     const pause = structuredClone(fixture.kube.peek(pauseSecretPath("openbao")));
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
-    await assert.rejects(helmDelivery.repair(underLease(fixture.context, lease), true), /lost/);
+    await assert.rejects(helmDelivery.reclaim(underLease(fixture.context, lease), true), /lost/);
     assert.deepEqual([fixture.kube.peek(pauseSecretPath("openbao")), helm.calls], [pause, []]);
   });
 });

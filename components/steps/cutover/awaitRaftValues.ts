@@ -1,0 +1,61 @@
+// Shows the Helm values for Raft to a user whose own tool applies the chart, and waits until the live objects have them.
+import { isRenderedFrom } from "../../openbao/config/configValue";
+import { haRaftConfig } from "../../openbao/config/targetValues";
+import { startTimeLimit } from "../../openbao/quota/rateLimited";
+import { rememberObjects } from "../../release/edits/objectsBefore";
+import { raftValuesToApply, showValues } from "../../release/values/valuesToApply";
+import type { StepContext } from "../../run/step";
+import { until, keepWaiting } from "../../run/until";
+import { labelActive } from "../../server/activeLabel";
+import { renderedText } from "../../server/renderedConfig";
+import { hasNodeId, readServerState } from "../../server/serverState";
+
+/** How often the waiting step looks for new edits, which the user's apply would undo, too. */
+const REFRESH_SECONDS = 3;
+
+/** Does nothing if the values are applied. */
+export async function askForRaftValues(ctx: StepContext): Promise<void> {
+  if ((await describeMissingValues(ctx)) === undefined) return;
+  const why = "OpenBao is available on file storage, and stays available until its data is migrated.";
+  await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
+  const what = "your deployment tool to apply the Helm values for Raft";
+  let labelledUid = (await readServerState(ctx)).pod0?.metadata?.uid;
+  let isRefreshDue = startTimeLimit(REFRESH_SECONDS);
+  await until(what, ctx.input.podTimeoutSeconds, async () => {
+    // If the pod was replaced while the step waits for the user, the new pod lacks the label that marks it as
+    // active.
+    const current = await readServerState(ctx);
+    if (current.status0 !== undefined && current.pod0?.metadata?.uid !== labelledUid) {
+      await labelActive(ctx, current, true);
+      labelledUid = current.pod0?.metadata?.uid;
+    }
+    if (!current.valuesSelectRaft && isRefreshDue()) {
+      await rememberObjects(ctx);
+      isRefreshDue = startTimeLimit(REFRESH_SECONDS);
+    }
+    const problem = await describeMissingValues(ctx);
+    return problem === undefined ? { value: true } : { seen: problem };
+  }).catch(
+    keepWaiting(
+      "The server keeps running, so there is no hurry. Apply the values that are shown above. From then on, a server that restarts stays down until this stage continues.",
+    ),
+  );
+}
+
+/**
+ * Describes how the live objects differ from the Helm values for Raft that the preview showed. Returns
+ * undefined if the values are applied.
+ */
+export async function describeMissingValues(ctx: StepContext): Promise<string | undefined> {
+  const { statefulSet, valuesSelectRaft } = await readServerState(ctx);
+  if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
+  const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
+  if (!isRenderedFrom(await renderedText(ctx), wanted))
+    return "the config in the server's ConfigMap differs from server.ha.raft.config in the values that are shown above";
+  const replicas = statefulSet.spec?.replicas ?? 0;
+  if (replicas > 1)
+    return `the StatefulSet has ${replicas} replicas: set server.ha.replicas to 1 until stage replicas`;
+  return hasNodeId(statefulSet.spec?.template)
+    ? undefined
+    : "the pods get no node id: set server.ha.raft.setNodeId to true";
+}
