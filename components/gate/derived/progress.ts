@@ -81,9 +81,14 @@ export function hasLeftOldStore(state: ClusterState): boolean {
   return isDataMigrated(state) || cutoverIsUnderWay(state);
 }
 
+/** The values and the server's ConfigMap differ in this while an apply is unfinished, in either direction. */
+export function selectsRaft({ release, renderedStorage }: ClusterState): boolean {
+  return valueOr(release, undefined)?.mode === "raft" || valueOr(renderedStorage, undefined) === "raft";
+}
+
 /** Returns true if the cutover's values for Raft are applied, and the old server still runs on file storage. */
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
-  const isApplied = state.path.fromFileStorage && valueOr(state.release, undefined)?.mode === "raft";
+  const isApplied = state.path.fromFileStorage && selectsRaft(state);
   return isApplied && phaseIn(state).name === "switching" && isPausedBeforeStop(state);
 }
 

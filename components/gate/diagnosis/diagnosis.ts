@@ -6,7 +6,13 @@ import { sealIsChanging, phaseIn, server0 } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { cutOffServer } from "./cutOffServer";
-import { earlyValuesEvidence, heldByGuard, missingActiveLabel } from "./earlyValues";
+import {
+  earlyValuesEvidence,
+  heldByGuard,
+  isLeftAhead,
+  leftValuesAdvice,
+  missingActiveLabel,
+} from "./earlyValues";
 import type { Diagnosis, Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { noLeader } from "./noLeader";
@@ -63,14 +69,18 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
       : [];
   const unlabelled = missingActiveLabel(facts, leader);
   const next = nextStartOf(facts);
-  if (next.opensStore === false && !changesStorage(facts))
+  const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts) : undefined;
+  if (next.opensStore === false && (left !== undefined || !changesStorage(facts)))
     return {
       state: "breaks-on-restart",
       cause: `${unlabelled === undefined ? "" : `${unlabelled.cause}, and `}${leader} will not open the store after its next restart, because ${next.why}`,
       warning:
         "The data is intact. DO NOT RESTART THE POD, and do not drain its node. If it restarts anyway, do not initialise it.",
-      evidence: [...(unlabelled === undefined ? evidence : []), ...earlyValuesEvidence(facts, leader)],
-      remedy: [...(unlabelled?.remedy ?? []), ...revertChange(facts, config)],
+      evidence: [
+        ...(unlabelled === undefined ? evidence : []),
+        ...(left?.evidence ?? earlyValuesEvidence(facts, leader)),
+      ],
+      remedy: [...(unlabelled?.remedy ?? []), ...(left?.remedy ?? revertChange(facts, config))],
     };
   if (unlabelled !== undefined) return unlabelled;
   // The steps add, restart and unseal the other nodes themselves, so those are a problem only if they hang or are cut

@@ -1,8 +1,11 @@
 // Diagnoses what the Helm values for Raft do while the data is still in file storage. The chart then routes
 // its Ingress to the Service NAME-active, and a new pod no longer opens the file storage.
-import { kubectl } from "../../config/commands";
+import type { EveryStep } from "../../cluster/stepFacts";
+import { kubectl, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { ACTIVE_LABEL } from "../../release/values/raftObjects";
+import { pod0 } from "../derived/progress";
+import { isHeld } from "../read/cluster/readLease";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
@@ -13,6 +16,38 @@ function isAheadOf(facts: StatusFacts, pod: string): boolean {
   const answer = facts.servers[pod];
   const isOnFiles = answer?.known === true && answer.value.seal.storageType === "file";
   return isOnFiles && valueOr(facts.renderedStorage, undefined) === "raft";
+}
+
+/**
+ * Returns true if a cutover has ended between applying the values for Raft and preparing the copy of the data, so that
+ * the server's next pod would start on neither store.
+ */
+export function isLeftAhead(facts: StatusFacts, pod: string): boolean {
+  const lease = valueOr(facts.lease, undefined);
+  const isRunning = lease !== undefined && isHeld(lease, Date.parse(facts.takenAt));
+  const set = valueOr(facts.statefulSet, undefined);
+  const isKept = set?.replicas !== 0 && set?.copiesAtStart !== true && pod0(facts)?.terminating !== true;
+  return (
+    !isRunning && isKept && isAheadOf(facts, pod) && phaseOf(valueOr(facts.journal, [])).name === "switching"
+  );
+}
+
+/** A user who has just applied the values that the cutover asked for continues it. Everybody else takes them back first. */
+export function leftValuesAdvice(facts: StatusFacts): Pick<Finding, "evidence" | "remedy"> {
+  const last = valueOr(facts.journal, []).at(-1);
+  const { asked }: EveryStep = last?.observed ?? {};
+  const isAsked = asked === "set" || (last?.step === "ask-raft-values" && last.beat === "done");
+  if (isAsked)
+    return {
+      evidence: [
+        "The Helm values for Raft are applied, so continue the cutover now. If you cannot, the command repair gives the server its old config back.",
+      ],
+      remedy: [],
+    };
+  return {
+    evidence: ["A cutover has applied Helm values for Raft, and has ended before it stopped the server."],
+    remedy: ["Take those values back. You can then continue or roll back:", own("repair")],
+  };
 }
 
 /**

@@ -12,7 +12,6 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
-import { phaseOf } from "../../run/phase";
 
 /** Returns true if the remedy is the command repair, which has to come before any stage or rollback. */
 export function needsRepair({ remedy }: Finding): boolean {
@@ -43,10 +42,10 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
   // A rollback that discards writes would lose what clients wrote to Raft from now on.
   const raftIsAbandoned = (requestedRollbackMode(config) ?? begun) === "discard-writes";
   // Once the data may have been copied, anything that clients wrote to the file storage would be missing on Raft. A step
-  // stop that ended before that point has left the old server in charge.
+  // stop that ended before that point has left the old server in charge. A copy in the pod would have fenced that server.
   const mayBeCopied =
     journal.some(isEntryOf("stop", "done", "found")) ||
-    phaseOf(journal).copiesInPod ||
+    valueOr(facts.statefulSet, undefined)?.copiesAtStart === true ||
     (journal.some(isEntryOf("stop", "act")) && rollbackState(journal).underWay);
   const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done", "found"));
   return Object.entries(facts.servers).flatMap(([pod, answer]) => {

@@ -153,7 +153,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
   // server is healthy.
   const needsNoSource = facts.path.fromSnapshotFile && !journal.some(isEntryOf("restore", "done"));
   if (needsRepair(diagnosis))
-    return { text: "To restore the Helm values of the migration:", commands: [own("repair")] };
+    return { text: "To restore the Helm values that the server needs:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
     return { text: "To check the server again:", commands: [own("status")] };
   if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);

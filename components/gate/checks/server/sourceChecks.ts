@@ -59,7 +59,9 @@ export const sourceChecks: readonly Check[] = [
           // The checks of the later stages judge the other servers.
           const isOfOther = diagnosis.hangs === true || serverState === "cut-off";
           const isFirstWell = isOfOther && diagnosis.served === true && server0(state)?.seal.sealed === false;
-          if (serverState === "available" || serverState === "no-endpoint" || isFirstWell)
+          // The cutover continues with the values for Raft that it has applied.
+          const isInCutover = serverState === "breaks-on-restart" && hasValuesAheadOfStop(state);
+          if (serverState === "available" || serverState === "no-endpoint" || isFirstWell || isInCutover)
             return pass(`${config.release}-0 is unsealed`, expected);
           if (serverState === "old-values")
             return notApplicable("check old-values-again reports this problem");

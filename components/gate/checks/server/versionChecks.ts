@@ -1,7 +1,13 @@
 import { fail, notApplicable, pass, judgeObserved, judgeExisting, unclear, type Check } from "../check";
 import { tagOf, versionIn } from "../../../openbao/imageTag";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, hasValuesAheadOfStop, isDataMigrated, server0 } from "../../derived/progress";
+import {
+  cutoverIsUnderWay,
+  hasValuesAheadOfStop,
+  selectsRaft,
+  isDataMigrated,
+  server0,
+} from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { withServer } from "../shared/withServer";
 import type { MigrationConfig } from "../../../config/configSchema";
@@ -26,9 +32,10 @@ export const versionChecks: readonly Check[] = [
     observe: "the standalone server config in the Helm values, converted to a Raft config in memory",
     judge: (state) => {
       const expected = "a server config that can be converted to a Raft config";
-      const isConverted = !state.path.fromFileStorage || cutoverIsUnderWay(state);
-      if (isConverted && valueOr(state.release, undefined)?.mode === "raft")
-        return notApplicable("the release is on Raft already");
+      const isConverted = state.path.fromFileStorage
+        ? cutoverIsUnderWay(state) && selectsRaft(state)
+        : valueOr(state.release, undefined)?.mode === "raft";
+      if (isConverted) return notApplicable("the release is on Raft already");
       return judgeObserved(state.serverConfig, expected, (config) => {
         if (config === undefined) {
           return isDataMigrated(state)

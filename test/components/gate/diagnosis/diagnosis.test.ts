@@ -385,10 +385,12 @@ describe("the diagnosis", () => {
     assert.deepEqual([diagnosis.state, diagnosis.remedy, unhealthy], ["stopped", [], undefined]);
   });
 
-  it("does not warn of the values for Raft that the cutover has asked the user to apply", async () => {
+  it("warns of the values for Raft that a cutover has left, and stops no run for them", async () => {
     const fixture = rendered(standaloneFixture(), { storage: "raft" });
     withJournal(fixture, [...UNTIL_BACKUP, ["pause", "done"], ["ask-raft-values", "act"]]);
-    assert.equal((await reportOf(fixture, { delivery: "external" })).diagnosis.state, "available");
+    const { diagnosis, unhealthy } = await reportOf(fixture, { delivery: "external" });
+    assert.deepEqual([diagnosis.state, unhealthy], ["breaks-on-restart", undefined]);
+    assert.match(JSON.stringify(diagnosis.remedy), /"repair"/);
   });
 
   it("yields to another run, which may be restarting the server", async () => {

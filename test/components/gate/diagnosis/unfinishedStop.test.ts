@@ -20,6 +20,10 @@ describe("an old server that restarts after step stop has begun", () => {
     "found the pause broken": [["stop", "refused", { hazard: "F53" }]],
     failed: [["stop", "failed"]],
     died: [],
+    "taken the copy back": [
+      ["stop", "act", { copiesInPod: true }],
+      ["stop", "refused", { hazard: "F117" }],
+    ],
   };
   for (const [how, end] of Object.entries(ENDS))
     for (const unseal of ["secret", "people"])
@@ -30,11 +34,16 @@ describe("an old server that restarts after step stop has begun", () => {
         assert.equal(pendingServers(facts, config)[0]?.action, "unseal");
       });
 
+  it("stays sealed while its next pod would copy the data", async () => {
+    const { facts, config } = await restarted([["stop", "act", { copiesInPod: true }]]);
+    Object.assign(Reflect.get(facts.statefulSet, "value"), { copiesAtStart: true });
+    assert.equal(pendingServers(facts, config)[0]?.action, "leave");
+  });
+
   it("stays sealed once its data may have been copied", async () => {
     for (const end of [
       ["stop", "done"],
       ["stop", "found"],
-      ["stop", "act", { copiesInPod: true }],
     ] as const) {
       const { facts, config } = await restarted([end]);
       assert.equal(pendingServers(facts, config)[0]?.action, "leave");
