@@ -7,12 +7,15 @@ import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
 import {
   assertNoDeadEnd,
+  assertRecovers,
   callsOf,
+  callsOfRecovery,
   RESTARTS,
   RUNS,
   type Interruption,
   type Run,
 } from "../support/simulation/interruptedRun";
+import { OBSTACLES, type Obstacle } from "../support/simulation/obstacles";
 import { SETUPS, type Setup } from "../support/simulation/simulatedCluster";
 
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
@@ -28,6 +31,7 @@ const moment = fc.record({
   isAtWrite: fc.boolean(),
   restart: fc.constantFrom(...keysOf(RESTARTS)),
   goesBack: fc.boolean(),
+  repeats: fc.boolean(),
 });
 
 /** Returns each delivery with each way of unsealing. The kinds of StatefulSet take turns, except with `--all`. */
@@ -67,7 +71,7 @@ describe("no state of a stage or a rollback is a dead end", function () {
     Run["run"],
     RegExp,
     Interruption["restart"],
-    Partial<Setup & Pick<Interruption, "goesBack">>?,
+    Partial<Setup & Pick<Interruption, "goesBack" | "repeats" | "grows">>?,
   ])[] = [
     ["the old server is sealed before its stop", "cutover", /^stop: create .*jobs$/, "the pod"],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: /, "the pod"],
@@ -96,6 +100,23 @@ describe("no state of a stage or a rollback is a dead end", function () {
       "all pods",
       { delivery: "external", unseal: "key Secret", goesBack: true },
     ],
+    ...(IS_ALL ? SETUPS.delivery : (["external"] as const)).map(
+      (delivery) =>
+        [
+          `the store outgrows the values that ${delivery} has applied`,
+          "cutover",
+          /^stop: create .*secrets$/,
+          "none",
+          { delivery, repeats: true, grows: true },
+        ] as const,
+    ),
+    [
+      "a voter is sealed when the stage is repeated",
+      "replicas",
+      /^apply-replicas: /,
+      "a follower",
+      { unseal: "key Secret", repeats: true },
+    ],
     [
       "a follower is sealed while the merge is awaited",
       "land",
@@ -117,5 +138,39 @@ describe("no state of a stage or a rollback is a dead end", function () {
       const at = (await callsOf(setup)).findIndex((name) => call.test(name));
       assert.ok(at >= 0, `no call matches ${call}`);
       await assertNoDeadEnd({ ...setup, restart, fault: { kind: "dies", call: at } });
+    });
+});
+
+describe("a cutover that gives up halfway is no dead end", function () {
+  this.timeout(300_000);
+
+  // Each combination of a delivery and a kind of StatefulSet meets each obstacle. The ways of unsealing take turns.
+  const all = keysOf(OBSTACLES).flatMap((obstacle, row) =>
+    SETUPS.delivery.flatMap((delivery, column) =>
+      SETUPS.statefulSet.flatMap((statefulSet, layer) => {
+        const unseal = SETUPS.unseal[(row + column + layer) % SETUPS.unseal.length]!;
+        const setup = { delivery, unseal, statefulSet };
+        const { appliesTo }: Obstacle = OBSTACLES[obstacle];
+        const isPossible = delivery !== "external" || statefulSet !== "RollingUpdate";
+        return isPossible && appliesTo?.(setup) !== false ? { ...setup, obstacle } : [];
+      }),
+    ),
+  );
+  const cases = IS_ALL ? all : fc.sample(fc.constantFrom(...all), { seed, numRuns: 2, unbiased: true });
+  const moments = fc.sample(moment, { seed, numRuns: cases.length * MOMENTS, unbiased: true });
+
+  for (const [index, one] of cases.entries())
+    it(`${one.obstacle}: ${one.delivery}, ${one.unseal}, ${one.statefulSet}`, async () => {
+      const drawn = moments.slice(index * MOMENTS, (index + 1) * MOMENTS);
+      for (const goesBack of IS_ALL ? [false, true] : [drawn[0]!.goesBack])
+        await assertRecovers({ ...one, restart: drawn[0]!.restart, goesBack });
+      const calls = [...(await callsOfRecovery(one, one.obstacle))];
+      for (const { kind, position, isAtWrite, ...afterwards } of drawn) {
+        const eligible = calls.filter(([, name]) => !isAtWrite || IS_WRITE.test(name));
+        // Two thirds of the second faults hit the last third of the calls, which is where the run takes its values back.
+        const from = position % 2 === 0 ? Math.floor((eligible.length * 2) / 3) : 0;
+        const [call] = eligible[from + (Math.floor(position / 2) % (eligible.length - from))]!;
+        await assertRecovers({ ...one, ...afterwards, fault: { kind, call } });
+      }
     });
 });

@@ -35,6 +35,14 @@ export function helmApplication(spec: object = {}) {
   };
 }
 
+/** Stands for the objects of the chart that the fake does not render itself. */
+interface ChartObjects {
+  apply(values: Values): void;
+  /** Throws if the API server refuses an object of this kind. */
+  admit(kind: string, values: Values): void;
+  prune(): void;
+}
+
 /**
  * A fake of Argo CD's application controller for the Application of `helmApplication`. It answers refreshes and
  * syncs at once, and renders only the server's config, replica count and node ID. It has no automatic sync.
@@ -51,10 +59,9 @@ export class FakeArgoCd {
   private seconds = 0;
   private readonly standalone: string | undefined;
 
-  /** @param onSync gets the values of each sync, and can apply further objects of the chart */
   constructor(
     private readonly kube: FakeKube,
-    private readonly onSync?: (values: Values) => void,
+    private readonly chart?: ChartObjects,
   ) {
     this.standalone = textAt(kube.peek(CONFIG_MAP), "data", HCL);
     kube.put(APPLICATION, helmApplication());
@@ -101,26 +108,34 @@ export class FakeArgoCd {
   private sync(operation: unknown): void {
     const sync = record(at(operation, "sync"));
     this.syncs.push(sync);
-    const outcome = sync["dryRun"] ? undefined : this.outcome;
-    if (outcome === undefined && !sync["dryRun"] && !sync["prune"]) {
-      const inline: unknown = JSON.parse(
-        (at(sync, "source", "helm", "values") as string | undefined) ?? "{}",
-      );
-      const committed = this.commits[Number(textAt(sync, "revision")?.replace("commit-", ""))]!;
-      const values = merged(committed, record(at(inline, "openbao")));
-      const { config, replicas, env } = this.render(values);
-      this.onSync?.(values);
-      this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
-      const [server] = listAt(this.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
-      const template = { spec: { containers: [{ ...record(server), env }] } };
-      this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
-    }
+    const outcome = sync["dryRun"] ? undefined : (this.outcome ?? this.apply(sync));
     const syncResult = { resources: outcome === undefined ? listAt(sync, "resources") : [] };
     const startedAt = new Date(++this.seconds * 1000).toISOString();
     this.kube.patch(APPLICATION, {
       ...(outcome?.phase !== "Running" && { operation: null }),
       status: { operationState: { operation, startedAt, phase: "Succeeded", syncResult, ...outcome } },
     });
+  }
+
+  /** Returns the result if the sync has failed. */
+  private apply(sync: Values): FakeArgoCd["outcome"] {
+    if (sync["prune"]) return void this.chart?.prune();
+    const inline: unknown = JSON.parse((at(sync, "source", "helm", "values") as string | undefined) ?? "{}");
+    const committed = this.commits[Number(textAt(sync, "revision")?.replace("commit-", ""))]!;
+    const values = merged(committed, record(at(inline, "openbao")));
+    const { config, replicas, env } = this.render(values);
+    const [server] = listAt(this.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
+    const template = { spec: { containers: [{ ...record(server), env }] } };
+    try {
+      this.chart?.admit("ConfigMap", values);
+      this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
+      this.chart?.apply(values);
+      this.chart?.admit("StatefulSet", values);
+      this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
+      return void this.chart?.admit("Ingress", values);
+    } catch (error) {
+      return { phase: "Failed", message: (error as Error).message };
+    }
   }
 
   private refresh(): void {

@@ -4,7 +4,7 @@ import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
 import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
-import type { SimulatedCluster } from "./simulatedCluster";
+import { manifestOf, type SimulatedCluster } from "./simulatedCluster";
 
 export const FAULTS = ["dies", "is refused", "loses the reply"] as const;
 
@@ -19,6 +19,8 @@ export class FaultyProcess {
   readonly calls: string[] = [];
   step = "";
   readonly kube: KubeClient;
+  /** True if the fault has hit a request for a Job or a pod after the journal had recorded why the step ends. */
+  hasFailedInCleanUp = false;
   private isDead = false;
   private onDeath!: (error: Error) => void;
   readonly death = new Promise<never>((_, reject) => (this.onDeath = reject));
@@ -44,7 +46,8 @@ export class FaultyProcess {
     const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()];
     const child = Object.assign(new EventEmitter(), { stdin, stdout, stderr, kill: () => undefined });
     const run = async (values: string) => {
-      stdout.emit("data", Buffer.from(args[0] === "version" ? "v3.19.5" : "{}"));
+      const release = () => JSON.stringify({ manifest: manifestOf(JSON.parse(values) as object) });
+      stdout.emit("data", Buffer.from(args[0] === "version" ? "v3.19.5" : release()));
       if (args[0] === "version" || args.includes("--dry-run=server")) return;
       for (const request of this.cluster.helmUpgrade(JSON.parse(values) as never))
         await this.call("helm upgrade", request, Error);
@@ -78,6 +81,7 @@ export class FaultyProcess {
       this.onDeath(new Error("the run has died"));
       return new Promise(() => undefined);
     }
+    if (kind && /\/(jobs|pods)\b/.test(name)) this.hasFailedInCleanUp = await this.cluster.hasRecordedEnd();
     const reply = kind === "is refused" ? undefined : await send();
     if (kind) throw failure();
     return reply;

@@ -13,8 +13,9 @@ import { initOutput, keyFileWith } from "../fixtures/keyFiles";
 import { withSimulatedTime } from "../simulatedTime";
 import { restoreCheckpoint, saveCheckpoint, type Checkpoint } from "./checkpoint";
 import type { Fault } from "./faultyProcess";
+import { OBSTACLES, type Obstacle } from "./obstacles";
 import type { ServerPods } from "./serverPods";
-import { SimulatedCluster, type Setup } from "./simulatedCluster";
+import { RAFT_OBJECTS, SimulatedCluster, type Setup } from "./simulatedCluster";
 import { SimulatedUser } from "./simulatedUser";
 
 const ROLLBACK = "npm run rollback -- prod";
@@ -66,6 +67,7 @@ export const RESTARTS = {
   "the pod at once": (pods) => pods.delete(0),
   "the pod": (pods) => settle().then(() => pods.delete(0)),
   "the container": (pods) => settle().then(() => pods.restartContainer(0)),
+  "a follower": (pods) => settle().then(() => pods.delete(2)),
   "all pods": (pods) => settle().then(() => [0, 1, 2].forEach((n) => pods.delete(n))),
 } satisfies Record<string, (pods: ServerPods) => unknown>;
 
@@ -78,6 +80,16 @@ export interface Interruption extends Run {
   readonly restart: keyof typeof RESTARTS;
   /** True if the user takes the rollback that `status` offers after an interrupted stage. */
   readonly goesBack?: boolean;
+  /** True if the user first repeats the command, without a look at the status. */
+  readonly repeats?: boolean;
+  /** True if clients write an entry that needs another Raft config before the next run. */
+  readonly grows?: boolean;
+}
+
+export interface Recovery extends Omit<Interruption, "run" | "fault"> {
+  readonly obstacle: keyof typeof OBSTACLES;
+  /** A second fault, which hits the run that has met the obstacle. */
+  readonly fault?: Interruption["fault"];
 }
 
 const MOST_COMMANDS = 3;
@@ -119,59 +131,150 @@ function outcomeOf({ delivery, unseal, statefulSet }: Setup, run: Run["run"] | "
 }
 
 export function assertNoDeadEnd(interruption: Interruption): Promise<void> {
-  const { run, fault, restart } = interruption;
+  const { run, fault } = interruption;
   const plan: RunPlan = RUNS[run];
-  return simulate(interruption, plan, async (user, { servers, services, pods, kube }) => {
-    await user.type(commandOf(plan), fault);
-    assert.ok(user.process.calls.length > fault.call, "The run has ended before its fault.");
-    user.transcript.push(
-      `(The run ${fault.kind} at ${user.process.calls[fault.call]}. Restart: ${restart}.)`,
-    );
-    await RESTARTS[restart](pods);
-    await settle();
-    const goesBack =
-      plan.rollback === undefined &&
-      interruption.goesBack === true &&
-      Boolean((await user.status()).wayBack?.commands.length);
-    if (goesBack) await user.type(ROLLBACK);
-    const lastStep = plan.rollback === undefined && !goesBack ? `passed-${nextStage(plan)}` : "rollback-flux";
-    const whyNotAvailable = async () => services.whyNotServed();
-    const whyNotFinished = async () => {
-      const entries = await readJournal(kube, "openbao");
-      const isFinished = entries.some(({ step, beat }) => step === lastStep && /done|found/.test(beat));
-      return isFinished ? services.whyNotServed() : `step ${lastStep} is not done`;
-    };
-    const assertNoLoss = () => {
-      const kept = new Set(servers.active()?.store?.writes);
-      const mayBeLost = run.startsWith("discarding") ? "raft" : undefined;
-      const lost = servers.acknowledged.filter((storage, write) => !kept.has(write) && storage !== mayBeLost);
-      assert.ok(lost.length === 0, `OpenBao lacks ${lost.length} acknowledged writes.`);
-    };
-    const most = MOST_COMMANDS - Number(goesBack);
-    await followStatus(user, whyNotAvailable, most);
-    assertNoLoss();
-    // The gate refuses a rollback while Raft has no leader, and asks the user to make OpenBao available first.
-    if (goesBack && user.config["rollback"] === undefined) await user.type(ROLLBACK);
-    // Advice that ends the outage must not lead to a loss later, so the user also finishes the run.
-    await followStatus(user, whyNotFinished, most);
-    assertNoLoss();
+  return simulate(interruption, plan, async (user, cluster) => {
+    await typeWithFault(user, commandOf(plan), fault);
+    if (interruption.grows === true) cluster.volume.largestFile = 5_000_000;
+    await recover(user, cluster, interruption);
   });
 }
 
-/** Types the first command on the screen that changes something, until `whyNot` finds nothing wrong. */
-async function followStatus(user: SimulatedUser, whyNot: () => Promise<string | undefined>, most: number) {
-  for (let typed = 0; ; typed++) {
+/** Returns the calls of a cutover that meets the obstacle, from its first change of the Helm values on. */
+export function callsOfRecovery(setup: Setup, obstacle: Recovery["obstacle"]): Promise<Map<number, string>> {
+  return simulate(setup, RUNS.cutover, async (user, cluster) => {
+    OBSTACLES[obstacle].place(cluster);
+    await user.type(commandOf(RUNS.cutover));
+    const { calls } = user.process;
+    const first = calls.findIndex((name) => /^(stop|ask-raft-values): .*openbao-raft-guard/.test(name));
+    return new Map([...calls.entries()].slice(first));
+  });
+}
+
+/** A cutover meets an obstacle, and perhaps a second fault. The user then removes the obstacle, and goes on or back. */
+export function assertRecovers(recovery: Recovery): Promise<void> {
+  const obstacle: Obstacle = OBSTACLES[recovery.obstacle];
+  return simulate(recovery, RUNS.cutover, async (user, cluster) => {
+    const remove = obstacle.place(cluster);
+    const hasPassed = await typeWithFault(user, commandOf(RUNS.cutover), recovery.fault);
     await settle();
+    if (recovery.fault === undefined) {
+      assert.ok(!hasPassed, "The cutover has not noticed the obstacle.");
+      assert.ok(cluster.survivesRestart(), "The run has left a server that would not survive a restart.");
+    }
+    if (!obstacle.hindersUndo || recovery.restart !== "none") remove();
+    if (recovery.restart === "none") await assertStatusProtects(user, cluster);
+    remove();
+    // Values that were left behind only show when a later stage applies the chart.
+    user.lastStage = "replicas";
+    await recover(user, cluster, { ...recovery, run: "cutover" });
+  });
+}
+
+async function typeWithFault(user: SimulatedUser, command: string, fault?: Interruption["fault"]) {
+  const hasPassed = await user.type(command, fault);
+  if (fault === undefined) return hasPassed;
+  assert.ok(user.process.calls.length > fault.call, "The run has ended before its fault.");
+  user.transcript.push(`(The run ${fault.kind} at ${user.process.calls[fault.call]}.)`);
+  return hasPassed;
+}
+
+/** If the old server would not survive a restart, `status` says so first, and its first command changes that. */
+async function assertStatusProtects(user: SimulatedUser, cluster: SimulatedCluster): Promise<void> {
+  if (cluster.survivesRestart()) return;
+  const screen = await showStatus(user);
+  assert.match(screen.slice(1, 4).join(" "), /will not open the store after its next restart/);
+  await user.type(firstCommand(screen) ?? assert.fail("The status has no command."));
+  await settle();
+  assert.ok(cluster.survivesRestart(), "After that command, the server would still not survive a restart.");
+}
+
+async function recover(
+  user: SimulatedUser,
+  cluster: SimulatedCluster,
+  { run, restart, goesBack: wantsBack, repeats }: Omit<Interruption, "fault">,
+): Promise<void> {
+  const { servers, services, pods, kube } = cluster;
+  const plan: RunPlan = RUNS[run];
+  user.transcript.push(`(Restart: ${restart}.)`);
+  await RESTARTS[restart](pods);
+  await settle();
+  if (repeats === true) await user.type(commandOf(plan)).then(settle);
+  if (restart === "none") await assertStatusProtects(user, cluster);
+  const goesBack =
+    plan.rollback === undefined &&
+    wantsBack === true &&
+    Boolean((await user.status()).wayBack?.commands.length);
+  if (goesBack) await user.type(ROLLBACK);
+  const lastStep = plan.rollback === undefined && !goesBack ? `passed-${user.lastStage}` : "rollback-flux";
+  const whyNotAvailable = async () => services.whyNotServed();
+  const whyNotFinished = async () => {
+    const entries = await readJournal(kube, "openbao");
+    const isFinished = entries.some(({ step, beat }) => step === lastStep && /done|found/.test(beat));
+    return isFinished ? services.whyNotServed() : `step ${lastStep} is not done`;
+  };
+  const assertNoLoss = () => {
+    const kept = new Set(servers.active()?.store?.writes);
+    const mayBeLost = run.startsWith("discarding") ? "raft" : undefined;
+    const lost = servers.acknowledged.filter((storage, write) => !kept.has(write) && storage !== mayBeLost);
+    assert.ok(lost.length === 0, `OpenBao lacks ${lost.length} acknowledged writes.`);
+  };
+  const most = MOST_COMMANDS - Number(goesBack);
+  await followStatus(user, cluster, whyNotAvailable, most);
+  assertNoLoss();
+  // The gate refuses a rollback while Raft has no leader, and asks the user to make OpenBao available first.
+  if (goesBack && user.config["rollback"] === undefined) await user.type(ROLLBACK);
+  // Advice that ends the outage must not lead to a loss later, so the user also finishes the run.
+  await followStatus(user, cluster, whyNotFinished, most);
+  assertNoLoss();
+  if (lastStep !== "rollback-flux") return;
+  assert.deepEqual(
+    RAFT_OBJECTS.filter((path) => kube.peek(path)),
+    [],
+    "The rollback has left objects for Raft.",
+  );
+  assert.ok(cluster.survivesRestart(), "The rollback has left the config for Raft.");
+}
+
+async function showStatus(user: SimulatedUser): Promise<string[]> {
+  const screen = statusLines(await user.status());
+  user.transcript.push("$ status", ...screen);
+  return screen;
+}
+
+/** Returns the first command on the screen that changes something. */
+function firstCommand(screen: readonly string[]): string | undefined {
+  return screen
+    .find((line) => /^ {2}(npm|kubectl|helm|pulumi) (?!.*\b(status|logs|describe|get) )/.test(line))
+    ?.trim();
+}
+
+/** Types the first command of each status, until `whyNot` finds nothing wrong. No command may make the state worse. */
+async function followStatus(
+  user: SimulatedUser,
+  cluster: SimulatedCluster,
+  whyNot: () => Promise<string | undefined>,
+  most: number,
+) {
+  const isWell = () => ({
+    isServed: cluster.services.whyNotServed() === undefined,
+    survivesRestart: cluster.survivesRestart(),
+  });
+  await settle();
+  for (let typed = 0; ; typed++) {
     const why = await whyNot();
     if (why === undefined) return;
-    const screen = statusLines(await user.status());
-    user.transcript.push("$ status", ...screen);
-    const command = screen.find((line) =>
-      /^ {2}(npm|kubectl|helm|pulumi) (?!.*\b(status|logs|describe|get) )/.test(line),
-    );
+    const command = firstCommand(await showStatus(user));
     assert.ok(command !== undefined, `The status has no command, although ${why}.`);
     assert.ok(typed < most, `After ${typed} commands, ${why}.`);
-    await user.type(command.trim());
+    const before = isWell();
+    await user.type(command);
+    await settle();
+    assert.ok(isWell().isServed || !before.isServed, "That command has taken OpenBao away from its clients.");
+    assert.ok(
+      isWell().survivesRestart || !before.survivesRestart,
+      "After that command, the server would no longer survive a restart.",
+    );
   }
 }
 

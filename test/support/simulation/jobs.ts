@@ -12,7 +12,6 @@ import type { ScriptResult, Volume } from "./volume";
 const { storedKeys, keyring } = sealedStore({ unsealKey: Buffer.from(UNSEAL_KEY, "hex") }).entries;
 const slice = `${storedKeys!.toString("base64")}.${keyring.toString("base64")}`;
 const KEY_PROOF = {
-  largest: 1,
   total: slice.length,
   slice,
   digest: createHash("sha256").update(slice).digest("hex"),
@@ -50,7 +49,8 @@ export function runJobs(kube: FakeKube, volume: Volume, servers: Servers): void 
   }
 
   function runScript(name: string, env: Record<string, string | undefined>): ScriptResult {
-    if (name === "openbao-raft-key-proof") return [0, KEY_PROOF];
+    if (name === "openbao-raft-key-proof") return [0, { ...KEY_PROOF, largest: volume.largestFile }];
+    if (name === "openbao-raft-trial") return servers.rejectsConfig ? [25, { why: "planted" }] : [0, {}];
     if (name === "openbao-raft-guard") return volume.setGuard(env["GUARD"]!);
     if (name === "openbao-raft-carry") return volume.copy();
     if (name === "openbao-raft-rollback") return volume.rollBack("KEEP_WRITES" in env);
@@ -74,7 +74,8 @@ export function runJobs(kube: FakeKube, volume: Volume, servers: Servers): void 
       spec,
       status: { phase: "Running", containerStatuses: [{ name: "step", state: { running: {} } }] },
     });
-    if ("TRIAL_ADDRESS" in env)
+    // The trial of a config alone needs no data, and its server ends by itself.
+    if ("TRIAL_ADDRESS" in env && !JSON.stringify(spec).includes("configTrial.sh"))
       startTestServer(name, env["COPY_OF"] === "snapshot" ? 0 : "ONLY_CONTROL" in env ? 3 : 1);
     else
       timers.set(

@@ -28,6 +28,8 @@ export class Servers {
   onUnsealed: (pod: string) => void = () => undefined;
   /** Is called when another server may have become the active one. */
   onChange: () => void = () => undefined;
+  /** True if a test server refuses the config that the chart has rendered. */
+  rejectsConfig = false;
   private readonly members = new Set(["openbao-0"]);
   private readonly nonVoters = new Set<string>();
   private readonly content = new ModelOpenBao({ ...modelContent(), hasPlugin: false });
@@ -68,6 +70,11 @@ export class Servers {
     if (2 * present.length <= voters.length) return undefined;
     if (!present.includes(this.leader)) this.leader = present[0]!;
     return this.running.get(this.leader);
+  }
+
+  sealedVoters(): string[] {
+    const isSealedVoter = (pod: string) => !this.nonVoters.has(pod) && this.running.get(pod)?.sealed === true;
+    return [...this.members].filter(isSealedVoter);
   }
 
   /** Returns true if this server answers a client's request, or forwards it to the active one. */

@@ -30,14 +30,13 @@ export class Services {
   }
 
   /** Applies the chart's Services. As with Helm's three-way merge, a label that was added to a selector stays. */
-  apply(values: object): void {
+  apply(values: object, metadata: object): void {
     const publishNotReadyAddresses = at(values, "server", "service", "publishNotReadyAddresses") ?? true;
     const put = (service: string, selector: object) =>
-      this.kube.patch(pathOf(service), { spec: { selector, publishNotReadyAddresses } });
+      this.kube.patch(pathOf(service), { metadata, spec: { selector, publishNotReadyAddresses } });
     put("openbao", LABELS);
     if (at(values, "server", "ha", "enabled") === true)
       put("openbao-active", { ...LABELS, "openbao-active": "true" });
-    else this.kube.drop(pathOf("openbao-active"));
   }
 
   /** Returns why a client of the main Service may get no answer, or undefined if every endpoint serves it. */

@@ -1,9 +1,11 @@
 // A cluster in memory that reacts to the program: the chart, the tool that applies it, the pods and the servers.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { isDeepStrictEqual } from "node:util";
-import { COPY_CONTAINER } from "../../../components/cluster/copyContainer";
+import { COPY_CONTAINER, hasCopyContainer } from "../../../components/cluster/copyContainer";
 import { at, textAt } from "../../../components/cluster/fields";
+import { readJournal } from "../../../components/cluster/journal";
 import { KubeError } from "../../../components/cluster/kubeClient";
+import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
 import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { FakeArgoCd } from "../fakes/fakeArgoCd";
 import { answerStartTests } from "../fakes/startTests";
@@ -14,7 +16,6 @@ import { CONFIG_MAP, ServerPods } from "./serverPods";
 import { Servers } from "./servers";
 import { Services } from "./services";
 import { Volume } from "./volume";
-import { hasNodeId } from "../../../components/server/serverState";
 import { LABELS } from "../fixtures/workloadObjects";
 
 export const SETUPS = {
@@ -27,11 +28,25 @@ export const SETUPS = {
 export type Setup = { readonly [Key in keyof typeof SETUPS]: (typeof SETUPS)[Key][number] };
 
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
+/** The objects that only the values for Raft render. */
+export const RAFT_OBJECTS = [BUDGET, `${NS}/services/openbao-active`];
+const RAFT_MANIFEST = [
+  "{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: openbao } }",
+  "{ apiVersion: v1, kind: Service, metadata: { name: openbao-active } }",
+].join("\n---\n");
+const OF_RELEASE = {
+  labels: { "app.kubernetes.io/instance": "openbao" },
+  annotations: { "meta.helm.sh/release-name": "openbao" },
+};
 const DEFAULT_PROBE = { exec: { command: ["/bin/sh", "-ec", "bao status -tls-skip-verify"] } };
 const MOUNTS = [
   { name: "data", mountPath: "/openbao/data" },
   { name: "token", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" },
 ];
+
+const isHa = (values: object) => at(values, "server", "ha", "enabled") === true;
+
+export const manifestOf = (values: object) => (isHa(values) ? RAFT_MANIFEST : "");
 
 export class SimulatedCluster {
   readonly fixture = standaloneFixture();
@@ -43,7 +58,12 @@ export class SimulatedCluster {
   readonly argoCd: FakeArgoCd | undefined;
   readonly oldValues: Record<string, unknown>;
   values: Record<string, unknown> = {};
+  /** The kind of object that an admission rule refuses, and whether it does so only with the values for Raft. */
+  refused: { readonly kind: string; readonly onlyForRaft: boolean } | undefined;
+  /** Is called each time that the last object has got the values for Raft. */
+  onRaftValues: () => void = () => undefined;
   private revision = 0;
+  private hasFailed = false;
 
   constructor(private readonly setup: Setup) {
     const { kube, volume } = this;
@@ -74,10 +94,28 @@ export class SimulatedCluster {
     if (["helm", "flux"].includes(setup.delivery))
       for (const part of this.helmUpgrade(this.oldValues)) part();
     if (setup.delivery === "argocd")
-      this.argoCd = new FakeArgoCd(kube, (values) => this.services.apply(values));
+      this.argoCd = new FakeArgoCd(kube, {
+        apply: (values) => this.addedObjects(values).forEach((request) => request()),
+        admit: (kind, values) => this.admit(kind, values),
+        prune: () => this.prune(),
+      });
     answerStartTests(kube);
     // This comes after Argo CD, which changes the StatefulSet without a request.
-    kube.onWrite(({ path }) => /statefulsets|applications/.test(path) && this.reconcile());
+    kube.onWrite(({ path }) => /statefulsets|applications/.test(path) && this.pods.reconcile());
+  }
+
+  /** Returns false if the old server runs on file storage, and its next pod would start on neither store. */
+  survivesRestart(): boolean {
+    const isAhead = textAt(this.kube.peek(CONFIG_MAP), "data", CONFIG_KEY)!.includes('storage "raft"');
+    const { spec } = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!;
+    const copies = hasCopyContainer(spec!.template) && this.kube.peek(`${NS}/secrets/${SCRIPTS_SECRET}`);
+    return !isAhead || Boolean(copies) || this.servers.running.get("openbao-0")?.storage !== "file";
+  }
+
+  /** Returns true if the journal ends with a step's failure, or with its request to the user. */
+  async hasRecordedEnd(): Promise<boolean> {
+    const last = (await readJournal(this.kube, "openbao")).at(-1);
+    return /refused|failed/.test(last?.beat ?? "") || at(last?.observed, "asked") !== undefined;
   }
 
   /** Returns the objects that hold the cluster's state. */
@@ -85,29 +123,81 @@ export class SimulatedCluster {
     return [this, this.kube, this.volume, this.servers, this.pods, this.argoCd ?? {}];
   }
 
+  /** Applies the chart as the user's own tool does, which stops at the first refusal. */
   applyChart(values: Record<string, unknown>): void {
-    for (const request of this.chartRequests(values)) request();
+    try {
+      for (const request of this.chartRequests(values)) request();
+    } catch (error) {
+      if (this.refused === undefined) throw error;
+    }
   }
 
   /** Returns the requests of one `helm upgrade`. Helm may die between any two of them. */
   helmUpgrade(values: Record<string, unknown>): (() => void)[] {
     const revision = this.revision + 1;
+    const ours = revision > 1 && this.setup.delivery === "helm";
+    const manifest = manifestOf(values);
     const record = (status: string) => () => {
       this.revision = revision;
-      this.kube.put(
-        revisionPath(revision),
-        releaseSecret({ revision, values, status, ours: revision > 1 && this.setup.delivery === "helm" }),
-      );
+      this.hasFailed = status === "failed";
+      this.kube.put(revisionPath(revision), releaseSecret({ revision, values, status, ours, manifest }));
     };
-    return [record("pending-upgrade"), ...this.chartRequests(values), record("deployed")];
+    const recordingFailure = (request: () => void) => () => {
+      try {
+        request();
+      } catch (error) {
+        record("failed")();
+        throw error;
+      }
+    };
+    return [
+      record("pending-upgrade"),
+      ...this.chartRequests(values).map(recordingFailure),
+      record("deployed"),
+    ];
   }
 
+  /** Like Helm, it removes only the objects of the last apply that has succeeded. */
   private chartRequests(values: Record<string, unknown>): (() => void)[] {
+    const [budget, services] = this.addedObjects(values);
     return [
+      budget,
       () => this.applyConfigMap(values),
-      () => this.services.apply(values),
+      services,
       () => this.applyStatefulSet(values),
+      () => {
+        this.admit("Ingress", values);
+        if (isHa(this.values) && !isHa(values)) this.prune();
+        this.values = values;
+      },
     ];
+  }
+
+  private addedObjects(values: object): [budget: () => void, services: () => void] {
+    const spec = { maxUnavailable: 1, selector: { matchLabels: LABELS } };
+    const metadata = (path: string) => ({
+      ...OF_RELEASE,
+      creationTimestamp:
+        textAt(this.kube.peek(path), "metadata", "creationTimestamp") ?? new Date().toISOString(),
+    });
+    return [
+      () => isHa(values) && this.kube.put(BUDGET, { metadata: metadata(BUDGET), spec }),
+      () => {
+        this.admit("Service", values);
+        this.services.apply(values, metadata(RAFT_OBJECTS[1]!));
+      },
+    ];
+  }
+
+  private prune(): void {
+    for (const path of RAFT_OBJECTS) this.kube.drop(path);
+  }
+
+  private admit(kind: string, values: object): void {
+    const { refused } = this;
+    if (refused?.kind === kind && (isHa(values) || !refused.onlyForRaft))
+      throw new Error(`an admission rule has refused the ${kind}`);
+    if (kind === "Ingress" && isHa(values)) this.onRaftValues();
   }
 
   private useDefaultProbe(): void {
@@ -118,25 +208,20 @@ export class SimulatedCluster {
   }
 
   private applyConfigMap(values: object): void {
-    const mode = at(values, "server", "ha", "enabled") === true ? ["ha", "raft"] : ["standalone"];
+    this.admit("ConfigMap", values);
+    const mode = isHa(values) ? ["ha", "raft"] : ["standalone"];
     this.kube.put(CONFIG_MAP, { data: { [CONFIG_KEY]: at(values, "server", ...mode, "config") } });
   }
 
   private applyStatefulSet(values: Record<string, unknown>): void {
-    const isHa = at(values, "server", "ha", "enabled") === true;
+    this.admit("StatefulSet", values);
     const [server] = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
-    const containers = [{ ...server, volumeMounts: MOUNTS, env: isHa ? [{ name: "BAO_RAFT_NODE_ID" }] : [] }];
+    const containers = [
+      { ...server, volumeMounts: MOUNTS, env: isHa(values) ? [{ name: "BAO_RAFT_NODE_ID" }] : [] },
+    ];
     const template = { metadata: { labels: { "helm.sh/chart": "openbao-0.29.2" } }, spec: { containers } };
-    const replicas = isHa ? (at(values, "server", "ha", "replicas") ?? 3) : 1;
-    this.values = values;
-    this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
-    this.reconcile();
-  }
-
-  private reconcile(): void {
-    const isHa = hasNodeId(this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template);
-    if (isHa) this.kube.put(BUDGET, { spec: { maxUnavailable: 1, selector: { matchLabels: LABELS } } });
-    else this.kube.drop(BUDGET);
+    const replicas = isHa(values) ? (at(values, "server", "ha", "replicas") ?? 3) : 1;
+    this.kube.patch(STATEFUL_SET, { metadata: { labels: OF_RELEASE.labels }, spec: { replicas, template } });
     this.pods.reconcile();
   }
 
@@ -146,17 +231,23 @@ export class SimulatedCluster {
     if (at(object, "spec", "suspend") === true)
       return void this.kube.patch(RELEASE, { status: { observedGeneration } });
     const values = at(object, "spec", "values") as Record<string, unknown>;
-    if (!isDeepStrictEqual(values, this.values)) for (const part of this.helmUpgrade(values)) part();
+    try {
+      if (this.hasFailed || !isDeepStrictEqual(values, this.values))
+        for (const part of this.helmUpgrade(values)) part();
+    } catch (error) {
+      if (!this.hasFailed) throw error;
+    }
+    const [status, reason] = this.hasFailed ? ["False", "UpgradeFailed"] : ["True", "UpgradeSucceeded"];
     this.kube.patch(RELEASE, {
       status: {
         observedGeneration,
         lastHandledReconcileAt: textAt(object, "metadata", "annotations", "reconcile.fluxcd.io/requestedAt"),
-        conditions: [{ type: "Ready", status: "True", reason: "UpgradeSucceeded", observedGeneration }],
+        conditions: [{ type: "Ready", status, reason, observedGeneration }],
         history: [
           {
             name: "openbao",
             version: this.revision,
-            status: "deployed",
+            status: this.hasFailed ? "failed" : "deployed",
             chartName: "openbao",
             chartVersion: "0.29.2",
           },

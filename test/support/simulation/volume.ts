@@ -21,6 +21,7 @@ export class Volume {
   hasFence = false;
   /** True once a trial of the rollback has left the mount tables for file storage. */
   hasFileTables = false;
+  largestFile = 1;
   private copiedWrites = 0;
 
   /** guard.sh */
