@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import type { KubeConfig, WrittenCluster } from "./kubernetesLibrary";
+import type { Credential, KubeConfig, User, WrittenCluster } from "./kubernetesLibrary";
 import { clean } from "../text/text";
 import { readFileSync } from "node:fs";
 
@@ -17,22 +17,14 @@ const EXEC_INFO = "KUBERNETES_EXEC_INFO";
  */
 const PLUGIN_EXTENSION = "client.authentication.k8s.io/exec";
 
-/** How long a credential without an expiry time is cached, in milliseconds. */
-const CACHE_MS = 60_000;
+/** How long an expired credential is used after its plugin has failed, before the plugin is run again. */
+const RETRY_MS = 60_000;
 const PLUGIN_TIMEOUT_MS = 120_000;
-
-/** The `status` of the ExecCredential that a plugin prints. */
-interface Credential {
-  readonly token?: string;
-  readonly clientCertificateData?: string;
-  readonly clientKeyData?: string;
-  readonly expirationTimestamp?: string | null;
-}
 
 interface PluginRun {
   readonly credential: Promise<Credential>;
-  /** When the credential expires, in milliseconds since 1970. It is infinite while the plugin runs. */
-  expiresAt: number;
+  /** When the plugin has to run again, in milliseconds since 1970. Undefined while it runs. */
+  renewAt?: number;
 }
 
 /**
@@ -45,7 +37,7 @@ export class PluginError extends Error {
 
 /**
  * Makes the client get its credentials from `runPlugin`, and lets all requests share one run of the plugin
- * until its credential expires. By itself, the Kubernetes client library passes no cluster information to the
+ * until its credential expires or is rejected, as in kubectl. By itself, the Kubernetes client library passes no cluster information to the
  * plugin, gives it no timeout, and starts it for every concurrent request. The preflight gate sends about forty
  * requests at once, and with that many plugin processes all of the requests failed.
  * @param timeoutMs the timeout for one run of the plugin, in milliseconds. @default 120000, because the user
@@ -53,34 +45,59 @@ export class PluginError extends Error {
  */
 export function shareCredentialPlugin(config: KubeConfig, timeoutMs = PLUGIN_TIMEOUT_MS): void {
   const runs = new Map<string, PluginRun>();
-  const getCredential = (user: string, exec: ExecConfig): Promise<Credential> => {
-    const last = runs.get(user);
-    if (last !== undefined && last.expiresAt > Date.now()) return last.credential;
-    const run = { credential: runPlugin(user, exec, config, timeoutMs), expiresAt: Infinity };
-    runs.set(user, run);
-    run.credential.then(
-      ({ expirationTimestamp: expiry }) =>
-        (run.expiresAt = expiry ? Date.parse(expiry) : Date.now() + CACHE_MS),
-      () => (run.expiresAt = 0),
+  const start = ({ name, exec }: User): Promise<Credential> => {
+    const last = runs.get(name);
+    const fresh = runPlugin(name, exec as ExecConfig, config, timeoutMs);
+    // The plugin may need the OpenBao that this run has stopped. The API server decides whether the old credential is valid.
+    const run: PluginRun = {
+      credential: fresh.catch((error: Error) => last?.credential ?? Promise.reject(error)),
+    };
+    runs.set(name, run);
+    fresh.then(
+      ({ expirationTimestamp: expiry }) => (run.renewAt = expiry ? Date.parse(expiry) : Infinity),
+      () =>
+        last === undefined
+          ? runs.delete(name)
+          : (run.renewAt = Math.max(last.renewAt ?? 0, Date.now() + RETRY_MS)),
     );
-    return run.credential;
+    run.credential.catch(() => undefined);
+    return fresh;
+  };
+  const credentialOf = (user: User): Promise<Credential> => {
+    const last = runs.get(user.name);
+    if (last === undefined || !((last.renewAt ?? Infinity) > Date.now())) void start(user);
+    return runs.get(user.name)!.credential;
   };
   config.pluginAuthenticator = {
     isAuthProvider: (user) => Boolean(user.exec),
+    credentialOf,
+    renew: async (user) =>
+      user?.exec
+        ? start(user).then(
+            () => undefined,
+            (error: Error) => error,
+          )
+        : undefined,
     async applyAuthentication(user, options) {
-      const { token, clientCertificateData, clientKeyData } = await getCredential(
-        user.name,
-        user.exec as ExecConfig,
-      );
+      const { token, clientCertificateData, clientKeyData } = await credentialOf(user);
       if (clientCertificateData) options.cert = clientCertificateData;
       if (clientKeyData) options.key = clientKeyData;
       if (token) Object.assign((options.headers ??= {}), { Authorization: `Bearer ${token}` });
     },
     forgetCredentials() {
       // A plugin that is still running is kept, because its credential has not been rejected.
-      for (const [user, { expiresAt }] of runs) if (expiresAt !== Infinity) runs.delete(user);
+      for (const [user, { renewAt }] of runs) if (renewAt !== undefined) runs.delete(user);
     },
   };
+}
+
+/**
+ * Returns the credential of the current user's plugin, or undefined if that user has no plugin.
+ * @throws PluginError
+ */
+export async function pluginCredential(config: KubeConfig): Promise<Credential | undefined> {
+  const user = config.getCurrentUser();
+  return user?.exec ? config.pluginAuthenticator?.credentialOf(user) : undefined;
 }
 
 /**

@@ -37,9 +37,13 @@ export function readKubeConfigFiles(config: KubeConfig): void {
   }
 }
 
-function readFiles(config: KubeConfig): void {
+export function kubeConfigFiles(): string[] {
   const named = process.env["KUBECONFIG"];
-  const files = named ? named.split(delimiter) : [join(process.env["HOME"] ?? "", ".kube", "config")];
+  return named ? named.split(delimiter) : [join(process.env["HOME"] ?? "", ".kube", "config")];
+}
+
+function readFiles(config: KubeConfig): void {
+  const [named, files] = [process.env["KUBECONFIG"], kubeConfigFiles()];
   const found = [...new Set(files)].flatMap((file) => (file === "" ? [] : readOne(file)));
   if (found.length > 0) return load(config, mergeFiles(found));
   if (named) throw new Error(`KUBECONFIG is "${named}", and no such file exists; correct it, or unset it`);

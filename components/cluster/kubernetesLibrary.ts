@@ -11,9 +11,27 @@ export interface WrittenCluster extends Record<string, unknown> {
 /** The library's interface for adding a user's credentials to a request. */
 export type Authenticator = Parameters<library.KubeConfig["addAuthenticator"]>[0];
 
+/** The `status` of the ExecCredential that a plugin prints. */
+export interface Credential {
+  readonly token?: string;
+  readonly clientCertificateData?: string;
+  readonly clientKeyData?: string;
+  readonly expirationTimestamp?: string | null;
+}
+
+/** Keeps the credentials of the kubeconfig's plugins. */
+export interface PluginAuthenticator extends Authenticator {
+  credentialOf(user: User): Promise<Credential>;
+  /** Runs the user's plugin, if there is one. Returns its error if it fails, and then keeps the old credential. */
+  renew(user: User | null): Promise<Error | undefined>;
+  forgetCredentials(): void;
+}
+
+export type User = Parameters<Authenticator["isAuthProvider"]>[0];
+
 export class KubeConfig extends library.KubeConfig {
   /** Runs the credential plugins of the kubeconfig's users, in place of the library (credentialPlugin.ts). */
-  pluginAuthenticator: (Authenticator & { forgetCredentials(): void }) | undefined;
+  pluginAuthenticator: PluginAuthenticator | undefined;
 
   /**
    * The clusters as they are in the kubeconfig files, by name. The library's own copy lacks the fields for

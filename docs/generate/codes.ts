@@ -47,7 +47,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Stop one of the two runs, and run the stage again.",
   ],
   F11: [
-    "The Kubernetes API server cannot be reached.",
+    "The Kubernetes API server cannot be reached, or your login is about to expire.",
     "Make sure that `kubectl version` works with the context in the config, and run the stage again.",
   ],
   F12: [

@@ -7,6 +7,8 @@ export interface LinkOptions {
   /** Sends one small request, and returns true if the API server has answered it in time. */
   probe(timeoutMs: number): Promise<boolean>;
   report(message: string): void;
+  /** Returns why the last probe had no credential, or undefined if it has failed for another reason. */
+  loginFailure?(): string | undefined;
   /** The time between two probes. @default 2000 */
   readonly intervalMs?: number;
   /** How long the connection may be lost in total before requests stop waiting for it. @default 15 minutes */
@@ -121,8 +123,11 @@ export class LinkWatch {
       ? ` This run waits up to ${minutes} min for it, and continues when it is back.`
       : "";
     this.lostAt = since;
+    const login = this.options.loginFailure?.();
     this.options.report(
-      `The connection to the Kubernetes API server is lost. Check your network or VPN.${waits}`,
+      login === undefined
+        ? `The connection to the Kubernetes API server is lost. Check your network or VPN.${waits}`
+        : `The login to Kubernetes has failed: ${login}.${waits} If that login needs this OpenBao, press Ctrl-C, and repeat the command with a kubeconfig that does not.`,
     );
   }
 

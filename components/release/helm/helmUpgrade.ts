@@ -3,6 +3,7 @@ import { record } from "../../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { subcharts, withChart } from "./helmChart";
+import { withHelmLogin } from "./helmLogin";
 import { plainRelease } from "../record/helmName";
 import {
   deployedOf,
@@ -81,10 +82,14 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
   ];
   try {
     const all = [...args, ...(await conflictArgs(newest, seconds * 1000))];
+    const upgrade = (folder: string): Promise<string> =>
+      withHelmLogin(ctx.kube.config, (login) =>
+        runHelm(upgradeArgs(ctx.input, folder, all), values, seconds * 1000 + GRACE_MS, undefined, login),
+      );
     await withChart(chart, (folder) =>
       mutating(
         `helm upgrade ${plainRelease(ctx.input).name}`,
-        () => runHelm(upgradeArgs(ctx.input, folder, all), values, seconds * 1000 + GRACE_MS),
+        () => upgrade(folder),
         (message) => new HelmError(message, message),
       ),
     );

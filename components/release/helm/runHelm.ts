@@ -61,6 +61,7 @@ export async function helmVersion(timeoutMs: number): Promise<string> {
  * @param timeoutMs the time after which Helm gets SIGTERM. Helm then marks its revision as failed.
  * @param graceMs the further time after which Helm gets SIGKILL. A credential plugin of the kubeconfig may
  * hang.
+ * @param login the variables from `withHelmLogin`
  * @throws HelmError
  */
 export function runHelm(
@@ -68,9 +69,13 @@ export function runHelm(
   values: object | undefined,
   timeoutMs: number,
   graceMs = 10_000,
+  login: NodeJS.ProcessEnv = {},
 ): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn("helm", args, { stdio: ["pipe", "pipe", "pipe"], env: helmEnv(process.env) });
+    const child = spawn("helm", args, {
+      stdio: ["pipe", "pipe", "pipe"],
+      env: helmEnv({ ...process.env, ...login }),
+    });
     const limit = setTimeout(() => child.kill("SIGTERM"), timeoutMs);
     const end = setTimeout(() => child.kill("SIGKILL"), timeoutMs + graceMs);
     const printed: Buffer[] = [];

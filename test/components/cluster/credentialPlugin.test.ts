@@ -1,13 +1,19 @@
 import { CoreV1Api } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { RequestOptions } from "node:https";
 import type { AddressInfo } from "node:net";
-import { join } from "node:path";
-import { inspect } from "node:util";
+import { dirname, join } from "node:path";
+import { mock } from "node:test";
+import { inspect, promisify } from "node:util";
 import { shareCredentialPlugin } from "../../../components/cluster/credentialPlugin";
 import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
+import { watchLink } from "../../../components/cluster/link/leaseProbe";
+import { loginMinutes } from "../../../components/cluster/loginExpiry";
+import { renewLogin } from "../../../components/run/renewLogin";
+import { withHelmLogin } from "../../../components/release/helm/helmLogin";
 import { openPodSocket } from "../../../components/cluster/podSocket";
 import { runGate } from "../../../components/gate/gate";
 import { keepEnvironment } from "../../support/keptEnvironment";
@@ -84,6 +90,80 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     await config.applyToHTTPSOptions({});
     await config.applyToHTTPSOptions(options);
     assert.deepEqual([options.cert, options.key, options.headers, runs().length], ["cert", "key", {}, 2]);
+  });
+
+  /** A plugin that needs OpenBao, which is down from its second run on. */
+  const useFailingPlugin = (status: object) =>
+    usePlugin(
+      "",
+      `[ ! -e ${folder}/runs ] || { echo 2 >> ${folder}/runs; exit 1; }; echo 1 > ${folder}/runs; echo '${JSON.stringify({ status })}'`,
+    );
+  const inMinutes = (minutes: number) => new Date(Date.now() + minutes * 60_000).toISOString();
+
+  it("keeps a credential without an expiry time for as long as the API server accepts it", async () => {
+    useFailingPlugin({ token: "example" });
+    const config = loadKubeConfig();
+    await config.applyToHTTPSOptions({});
+    const now = mock.method(Date, "now", () => Date.parse("2100-01-01"));
+    await config.applyToHTTPSOptions({}).finally(() => now.mock.restore());
+    assert.deepEqual(runs(), [1]);
+  });
+
+  it("keeps an expired credential if the plugin fails, and does not run it for each request", async () => {
+    useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(-1) });
+    const kube = kubeClient(loadKubeConfig());
+    for (let n = 0; n < 4; n++) await kube.find("/api/v1/namespaces/x");
+    assert.deepEqual([[...seen], runs()], [["Bearer example"], [1, 2]]);
+  });
+
+  for (const [minutes, isAvailable, refuses] of [
+    [5, true, true],
+    [5, false, false],
+    [120, true, false],
+  ] as const)
+    it(`${refuses ? "refuses" : "allows"} a stop if a login of ${minutes} min cannot be renewed, and OpenBao is ${isAvailable ? "up" : "down"}`, async () => {
+      useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(minutes) });
+      const config = loadKubeConfig();
+      await config.applyToHTTPSOptions({});
+      const renewal = renewLogin(config, async () => isAvailable);
+      await (refuses ? assert.rejects(renewal, /expires in 4 min, and the credential plugin "sh"/) : renewal);
+      assert.deepEqual(runs(), [1, 2]);
+    });
+
+  it("reads the expiry time of a token that is a JWT", async () => {
+    const claims = Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + 630 })).toString("base64url");
+    useFailingPlugin({ token: `e30.${claims}.x` });
+    assert.equal(await loginMinutes(loadKubeConfig()), 10);
+  });
+
+  it("gives Helm the kept credential through a socket, and leaves no file", async () => {
+    useFailingPlugin({ token: "example" });
+    const config = loadKubeConfig();
+    await config.applyToHTTPSOptions({});
+    const file = await withHelmLogin(config, async (env) => {
+      const [first = "", own] = env["KUBECONFIG"]!.split(":");
+      const text = readFileSync(first, "utf8");
+      const [{ name, user }] = JSON.parse(text).users;
+      const { stdout } = await promisify(execFile)(user.exec.command, user.exec.args);
+      assert.deepEqual(
+        [name, own, JSON.parse(stdout).status],
+        ["u", join(folder, "config"), { token: "example" }],
+      );
+      assert.doesNotMatch(text + JSON.stringify(env), /example/);
+      return first;
+    });
+    assert.deepEqual([existsSync(dirname(file)), runs()], [false, [1]]);
+  });
+
+  it("reports a failed plugin during a step as a failed login, and not as a lost connection", async () => {
+    usePlugin("", "exit 1");
+    const report = await new Promise<string>((resolve) => {
+      let end: () => void;
+      const ended = new Promise<void>((done) => (end = done));
+      const options = { intervalMs: 5, report: (text: string) => (end(), resolve(text)) };
+      void watchLink(loadKubeConfig(), "x", options, () => ended);
+    });
+    assert.match(report, /^The login to Kubernetes has failed: the credential plugin "sh"/);
   });
 
   it("runs the plugin again after it has failed, whatever it printed", async () => {
