@@ -30,6 +30,11 @@ export function runsInOutage(step: string): boolean {
   return DURING_OUTAGE.includes(step) || RESTARTS.includes(step);
 }
 
+/** Returns true for the steps from the stop of a cutover or a rollback to the unseal. */
+export function spansOutage(step: string): boolean {
+  return [...STOP_STEPS, ...DURING_OUTAGE].includes(step);
+}
+
 /** Makes this process wait for a lost connection from now on. */
 export function outlastLostConnection(): void {
   const link = linkWatch();

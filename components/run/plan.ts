@@ -103,12 +103,13 @@ function stopInput(config: MigrationConfig): Partial<WrittenInput> {
 }
 
 /**
- * Returns the extra input of step rollback-stop. If the rollback keeps the writes, that step's process
- * continues with the following steps until OpenBao is available again, and may repeat the test of the
- * rollback on a copy of the data.
+ * Returns the extra input of step rollback-stop. After a migration from file storage, that step's process continues with
+ * the following steps until OpenBao is available again, because a new process would have to log in to Kubernetes. If the
+ * rollback keeps the writes, it may also repeat the test of the rollback on a copy of the data.
  */
-function rollbackStopInput({ rollback, inventory }: MigrationConfig): Partial<WrittenInput> {
-  return rollback === "keep-writes" ? { withNext: true, ...comparingInput(inventory) } : {};
+function rollbackStopInput(config: MigrationConfig): Partial<WrittenInput> {
+  if (config.rollback === "keep-writes") return { withNext: true, ...comparingInput(config.inventory) };
+  return migrationMethod(config).fromFileStorage ? { withNext: true } : {};
 }
 
 /** All steps in their order. A new step needs a line here and a file below components/steps. */

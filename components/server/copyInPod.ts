@@ -19,7 +19,7 @@ import { nextPodDryRun } from "./nextPod";
 import { CONFIG_KEY, renderedText } from "./renderedConfig";
 import type { ServerState } from "./serverState";
 import { readStatefulSet } from "./serverPods";
-import { releaseVolumes } from "./volumeHolder";
+import { removeHolderPod } from "./volumeHolder";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
@@ -100,17 +100,17 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
   }
 }
 
-/** Restores the chart's pod template, and removes the volume holder. The scripts go last, because a pod with the container and without them would stay down. */
+/** Restores the chart's pod template. The scripts go last, because a pod with the container and without them would stay down. */
 export async function removeCopyContainer(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
   const [set, scripts] = await Promise.all([
     readStatefulSet(ctx),
     kube.find(`${secretsPath(input.namespace)}/${SCRIPTS_SECRET}`),
-    releaseVolumes(ctx),
   ]);
   if (hasCopyContainer(set.spec?.template)) {
     const restored = await changeTemplate(ctx, ({ spec }) => Promise.resolve(spec!.template));
     await correctRevision(ctx, set, restored.status?.updateRevision);
+    await removeHolderPod(ctx);
   }
   if (scripts !== undefined) await removeScripts(ctx);
 }

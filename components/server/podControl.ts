@@ -5,6 +5,7 @@ import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
 import { findPod, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
+import { holdVolumes } from "./volumeHolder";
 import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
 
 /** Runs after the proof, directly before the server is stopped. */
@@ -31,6 +32,7 @@ export async function stopAllServers(
   beforeStop: BeforeStop,
 ): Promise<void> {
   await proveSoleSuccessor(ctx, purpose);
+  await holdVolumes(ctx, "run");
   await beforeStop();
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
   await stopPods(ctx, await serverPods(ctx));

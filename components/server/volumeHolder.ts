@@ -1,71 +1,137 @@
-// Keeps the server's volumes mounted on their node while the cutover replaces its pod. The kubelet unmounts a volume as
+// Keeps the server's volumes mounted on their node during an outage. The kubelet unmounts a volume as
 // soon as no pod uses it. That discards the cached entries, and lets Kubernetes detach the volume.
-import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import { setTimeout as delay } from "node:timers/promises";
 import { claimUse } from "../cluster/claimUse";
 import { at, nameOf, textAt, textsAt } from "../cluster/fields";
 import { KubeError, removeIfExists } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { clean } from "../text/text";
-import { buildJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
+import { buildJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
 import { withImageUser } from "../jobs/podSecurity";
 import { probeResources } from "../jobs/start/podResources";
 import { ifForbidden } from "../release/ifForbidden";
+import type { OutageDriver } from "../run/outageNotice";
 import type { StepContext } from "../run/step";
+import { until } from "../run/until";
 import { findPod, readStatefulSet } from "./serverPods";
 import { examineSuccessor } from "./successor/examine";
 
 type Pod = V1Pod & KubeObject;
 
 const HOLDER = "openbao-raft-volume-holder";
-/** How long the holder outlives the old server's pod. If the new pod goes to another node, it waits this much longer for its volumes. */
-const HOLD_SECONDS = 10;
+/**
+ * The longest time for which the holder outlives the old server's pod, by who ends the outage. If no run removes the
+ * holder, a pod that goes to another node waits this much longer for its volumes.
+ */
+const HOLD_SECONDS: Readonly<Record<OutageDriver, number>> = { cluster: 15, run: 600 };
 const START_SECONDS = 60;
+const FOLLOW_MS = 500;
 
-/** Starts the holder beside the server, unless it would not help. The cutover also works without it, so a failure is only a warning. */
-export async function holdVolumes(ctx: StepContext): Promise<void> {
+/**
+ * Starts the holder beside the server, directly before the stop, unless it would not help. An outage also ends without it,
+ * so a failure is only a warning. The holder is a Job, so the step that ends the outage removes it with the others.
+ */
+export async function holdVolumes(ctx: StepContext, driver: OutageDriver): Promise<void> {
   const { kube, input } = ctx;
-  const pods = podsPath(input.namespace);
+  const isHolding = async (): Promise<boolean> =>
+    (await kube.list<Pod>(podsPath(input.namespace), { labelSelector: `app=${HOLDER}` })).some(
+      ({ metadata, status }) => status?.phase === "Running" && metadata?.deletionTimestamp === undefined,
+    );
   try {
-    const [set, server] = await Promise.all([readStatefulSet(ctx), findPod(ctx, `${input.release}-0`)]);
-    const volumes = await attachedVolumes(ctx, server);
-    if (volumes.length === 0) return;
+    const [set, server, attached] = await Promise.all([
+      readStatefulSet(ctx),
+      findPod(ctx, `${input.release}-0`),
+      attachedVolumes(ctx),
+    ]);
+    const volumes = attached.filter((one) => claimUse(server?.spec, claimOf(ctx, one)));
+    if (server === undefined || volumes.length === 0 || (await isHolding())) return;
     const { sameNode } = await examineSuccessor(kube, input.namespace, set, 0, server);
-    if (server === undefined || sameNode === undefined) return;
+    if (sameNode === undefined) return;
     const settings = { jobImage: input.jobImage, jobResources: await probeResources(kube, input, set) };
-    await kube.create(pods, holderPod(await withImageUser(kube, set), server, volumes, settings));
-    await kube.waitFor<Pod>(pods, HOLDER, (seen) => seen?.status?.phase === "Running", {
-      what: `pod ${HOLDER} to run`,
-      timeoutSeconds: Math.min(START_SECONDS, input.podTimeoutSeconds),
-    });
+    await removeJob(kube, input.namespace, HOLDER);
+    await kube.create(
+      jobsOf(ctx),
+      holderJob(await withImageUser(kube, set), server, volumes, settings, driver),
+    );
+    await until(
+      `the pod of Job ${HOLDER} to run`,
+      Math.min(START_SECONDS, input.podTimeoutSeconds),
+      async () => ((await isHolding()) ? { value: true } : { seen: "not running" }),
+    );
   } catch (error) {
     if (!(error instanceof KubeError)) throw error;
     await releaseVolumes(ctx);
     ctx.log(
-      `Warning: the outage may include attaching the server's volume again, because pod ${HOLDER}, which keeps it attached, did not start (${clean(error.reason)}).`,
+      `Warning: the outage may include attaching the server's volume again, because Job ${HOLDER}, which keeps it attached, did not start (${clean(error.reason)}).`,
     );
   }
 }
 
-/** Removes the holder of a cutover that has not stopped the server. After the stop, Kubernetes removes it. */
-export async function releaseVolumes(ctx: StepContext): Promise<void> {
-  const holder = await findPod(ctx, HOLDER);
-  if (holder !== undefined && holder.metadata?.deletionTimestamp === undefined)
-    await removeIfExists(ctx.kube, `${podsPath(ctx.input.namespace)}/${HOLDER}`, { gracePeriodSeconds: 0 });
+/** Release 1.3.0 held the volumes with a plain pod, which stays for as long as the old server's pod. */
+export function removeHolderPod({ kube, input }: StepContext): Promise<void> {
+  return removeIfExists(kube, `${podsPath(input.namespace)}/${HOLDER}`);
 }
 
-/** Returns the server's CSI volumes that a second pod may mount. */
-async function attachedVolumes(
-  { kube, input }: StepContext,
-  server: V1Pod | undefined,
-): Promise<ServerVolume[]> {
+function releaseVolumes(ctx: StepContext): Promise<void> {
+  return removeIfExists(ctx.kube, `${jobsOf(ctx)}/${HOLDER}`, { propagationPolicy: "Background" });
+}
+
+function jobsOf({ input }: StepContext): string {
+  return `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
+}
+
+/** Runs `work`. If a pod that needs the server's volumes gets another node meanwhile, they are released at once. */
+export async function whileVolumesFollow<T>(ctx: StepContext, work: () => Promise<T>): Promise<T> {
+  const ended = new AbortController();
+  void followVolumes(ctx, ended.signal).catch(() => undefined);
+  try {
+    return await work();
+  } finally {
+    ended.abort();
+  }
+}
+
+async function followVolumes(ctx: StepContext, signal: AbortSignal): Promise<void> {
+  const claims = (await attachedVolumes(ctx, true)).map((one) => claimOf(ctx, one));
+  let node: string | undefined;
+  while (claims.length > 0) {
+    const pods = await ctx.kube.list<Pod>(podsPath(ctx.input.namespace)).catch(() => []);
+    const users = pods.filter(
+      ({ spec, status }) =>
+        spec?.nodeName &&
+        !/Succeeded|Failed/.test(status?.phase ?? "") &&
+        claims.some((one) => claimUse(spec, one)),
+    );
+    node ??= (users.find((one) => one.metadata?.labels?.["app"] === HOLDER) ?? users[0])?.spec?.nodeName;
+    const moved = users.find(
+      (one) => one.spec?.nodeName !== node && one.metadata?.deletionTimestamp === undefined,
+    );
+    if (moved !== undefined && !signal.aborted) {
+      await releaseVolumes(ctx);
+      ctx.log(
+        `${nameOf(moved)} has got another node, so its volume is moving from ${clean(node ?? "")} to ${clean(moved.spec?.nodeName ?? "")}. That adds to the outage. Kubernetes reports a Multi-Attach error until the volume is detached, and you need to do nothing`,
+      );
+      node = moved.spec?.nodeName;
+    }
+    await delay(FOLLOW_MS, undefined, { signal });
+  }
+}
+
+function claimOf({ input }: StepContext, template: ServerVolume): string {
+  return `${template}-${input.release}-0`;
+}
+
+/** Returns the server's CSI volumes. @param withExclusive true to include those that no second pod may mount */
+async function attachedVolumes(ctx: StepContext, withExclusive = false): Promise<ServerVolume[]> {
+  const { kube, input } = ctx;
   const claims = await kube.list(`/api/v1/namespaces/${input.namespace}/persistentvolumeclaims`);
   const found = (["data", "audit"] as const).map(async (template) => {
-    const claimName = `${template}-${input.release}-0`;
-    if (claimUse(server?.spec, claimName) === undefined) return [];
-    const claim = claims.find((one) => nameOf(one) === claimName);
+    const claim = claims.find((one) => nameOf(one) === claimOf(ctx, template));
     const name = textAt(claim, "spec", "volumeName");
-    if (!name || textsAt(claim, "spec", "accessModes").includes("ReadWriteOncePod")) return [];
+    const isExclusive = textsAt(claim, "spec", "accessModes").includes("ReadWriteOncePod");
+    if (!name || (isExclusive && !withExclusive)) return [];
     const volume = await kube
       .find(`/api/v1/persistentvolumes/${encodeURIComponent(name)}`)
       .catch(ifForbidden(undefined));
@@ -75,37 +141,39 @@ async function attachedVolumes(
 }
 
 /**
- * The server's pod owns the holder, so Kubernetes deletes the holder when that pod is gone, even if this machine has failed.
- * The holder ignores SIGTERM, and so stays for its whole grace period. It never ends by itself, so it leaves no finished pod.
+ * The holder ends by itself, and Kubernetes then deletes it, even if this machine has failed. It also ends at once on
+ * SIGTERM, because the kubelet does not shorten a grace period that has begun.
  */
-function holderPod(
+function holderJob(
   set: V1StatefulSet,
   server: V1Pod,
   volumes: readonly ServerVolume[],
   settings: JobSettings,
-): Pod {
-  const job = {
+  driver: OutageDriver,
+): V1Job & KubeObject {
+  const seconds = (server.spec?.terminationGracePeriodSeconds ?? 30) + HOLD_SECONDS[driver];
+  const script = {
     name: HOLDER,
     script: "hold",
-    files: { hold: "trap '' TERM\nwhile sleep 3600; do :; done\n" },
+    files: { hold: `trap exit TERM\nsleep ${seconds} &\nwait\n` },
     volumes,
     readOnly: true,
     node: server.spec?.nodeName,
     besideServer: true,
-    graceSeconds: HOLD_SECONDS,
-    timeoutSeconds: START_SECONDS,
+    graceSeconds: 1,
+    timeoutSeconds: START_SECONDS + seconds,
   };
-  const { metadata, spec } = buildJob(set, job, settings).spec!.template;
-  const owner = { apiVersion: "v1", kind: "Pod", name: nameOf(server), uid: server.metadata?.uid ?? "" };
-  return {
-    apiVersion: "v1",
-    kind: "Pod",
-    metadata: {
-      name: HOLDER,
-      labels: metadata?.labels,
-      annotations: metadata?.annotations,
-      ownerReferences: [owner],
-    },
-    spec: { ...spec!, restartPolicy: "Always" },
+  const job = buildJob(set, script, settings) as V1Job & KubeObject;
+  job.spec!.ttlSecondsAfterFinished = 0;
+  // The scheduler also weighs the preferences of existing pods, so this draws the server's next pod to the holder's node.
+  // If the cluster ends the outage, the pod template prefers that node itself.
+  const podAffinityTerm = {
+    topologyKey: "kubernetes.io/hostname",
+    labelSelector: { matchLabels: { "statefulset.kubernetes.io/pod-name": nameOf(server) } },
   };
+  if (driver === "run")
+    job.spec!.template.spec!.affinity!.podAffinity = {
+      preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm }],
+    };
+  return job;
 }

@@ -16,12 +16,13 @@ import { readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepIn
 import { StillWaiting } from "../run/until";
 import { assertNotAborted } from "../run/waitGuard";
 import { type Observation, type Step, Refused, type StepContext } from "../run/step";
+import { whileVolumesFollow } from "../server/volumeHolder";
 import { explainElections } from "../server/explainElections";
 import type { Place } from "../config/commands";
 import { remedyOf } from "../config/remedy";
 import { messageText, STEP_STACK, StepOutput } from "../run/stepOutput";
 import { MESSAGE, STEP_EVENTS } from "../run/stepEvents";
-import { repeatOutageNotice, runsInOutage, withdrawOutageNotice } from "../run/outageNotice";
+import { repeatOutageNotice, runsInOutage, spansOutage, withdrawOutageNotice } from "../run/outageNotice";
 import { readKeys, readToken } from "../openbao/keys/keySource";
 import { watchLink } from "../cluster/link/leaseProbe";
 import { whileWatched } from "../run/unwatched";
@@ -137,9 +138,13 @@ export async function runWithNext(
   const first = contextOf(id);
   // The following steps are loaded now, before the first step stops OpenBao.
   const following = first.input.withNext === true ? (step.next?.(first.input.path) ?? []) : [];
-  try {
+  const runAll = async (): Promise<StepResult> => {
     const result = await runJournalled(step, first);
     if (result.result === "done") await runFollowing(following, contextOf, onNext);
+    return result;
+  };
+  try {
+    const result = await (spansOutage(id) ? whileVolumesFollow(first, runAll) : runAll());
     await removeLeftJobs(first, false);
     return result;
   } catch (error) {

@@ -82,6 +82,11 @@ function stillConcerns(event: Event, pod: V1Pod): boolean {
   if (claims.some((claim) => isAbout(event, "PersistentVolumeClaim", claim))) return !isScheduled;
   if (event.involvedObject.uid !== pod.metadata?.uid) return false;
   if (event.reason === "FailedScheduling") return !isScheduled;
+  // The kubelet creates the pod's sandbox only after it has mounted the volumes.
+  const isMounted = pod.status?.conditions?.some(
+    ({ type, status }) => type === "PodReadyToStartContainers" && status === "True",
+  );
+  if (event.reason === "FailedAttachVolume" && isMounted === true) return false;
   // A sealed server fails the chart's readiness probe by design.
   if (event.message?.startsWith("Readiness probe") === true) return false;
   // Once the pod is running, its volumes and its network are set up, so only events about a container still

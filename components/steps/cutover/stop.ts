@@ -7,6 +7,7 @@
 // starts on Raft by itself. If the pod cannot have that container, and with the other migration methods, the
 // StatefulSet is scaled to 0 instead.
 import { copyStateOf } from "../../cluster/copyContainer";
+import { renewLogin } from "../../run/renewLogin";
 import { adviseOnTimeout } from "../../run/until";
 import { addCopyContainer, isRestartingWithCopy, removeCopyContainer } from "../../server/copyInPod";
 import { assertProven } from "../../server/unseal/unseal";
@@ -27,6 +28,7 @@ import { refuseUnready } from "./readyToStop";
 import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
+import { rendersRaft } from "../../server/renderedConfig";
 import { holdVolumes } from "../../server/volumeHolder";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { refuseUnplannedChanges } from "../editGuard";
@@ -117,7 +119,10 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       announceOutage(ctx);
       return stopPods(ctx, await serverPods(ctx));
     }
-    const isUp = !isBlockedByGuard(ctx, current);
+    // A run that has died while it took the values back leaves the config for Raft behind them.
+    const valuesSelectRaft =
+      current.valuesSelectRaft || (current.status0 === undefined && (await rendersRaft(ctx)));
+    const isUp = !isBlockedByGuard(ctx, { ...current, valuesSelectRaft });
     if (isUp) await repeatPreStopSteps(ctx);
     else
       ctx.log(
@@ -135,7 +140,11 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     if (isUp) await proveSoleSuccessor(ctx, "cutover");
     await refuseUnwatchedOutage(() => staysAvailable(ctx));
     // With updateStrategy RollingUpdate, the Helm values begin the outage.
-    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") outlastLostConnection();
+    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") {
+      await holdVolumes(ctx, "run");
+      await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
+      outlastLostConnection();
+    }
     if (unsealMethod === "people")
       ctx.log(
         "the server stops now. The key holders are asked for their key shares as soon as the data is on Raft",
@@ -169,7 +178,6 @@ async function prepareCopy(ctx: StepContext, current: ServerState): Promise<bool
     await proveSoleSuccessor(ctx, "cutover");
     await refuseUntriedConfig(ctx);
     await refuseUnsuitableConfig(ctx);
-    await holdVolumes(ctx);
     // The issuers are read once more, as late as possible. Step restore-issuer notices a change that this has missed.
     await recordOldIssuers(ctx).catch(throwIfStopped);
   }
@@ -194,10 +202,11 @@ async function restartServer(ctx: StepContext, oldUid: string | undefined): Prom
   const name = `${ctx.input.release}-0`;
   const { pod0 } = await readServerState(ctx);
   const begin = (): Promise<void> => beginOutage(ctx, "cluster");
+  const holdAndBegin = (): Promise<void> => holdVolumes(ctx, "cluster").then(begin);
   // Something else may have replaced the pod a moment ago.
   const isOld = pod0 !== undefined && (pod0.metadata?.uid === oldUid || copyStateOf(pod0) === undefined);
   if (isOld)
-    await replacePod(ctx, name, pod0.metadata?.uid ?? "", begin).catch(
+    await replacePod(ctx, name, pod0.metadata?.uid ?? "", holdAndBegin).catch(
       adviseOnTimeout(lostNodeRemedy([name])),
     );
   else await begin();
@@ -205,6 +214,7 @@ async function restartServer(ctx: StepContext, oldUid: string | undefined): Prom
 }
 
 async function beginOutage(ctx: StepContext, driver: OutageDriver): Promise<void> {
+  await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
   await ctx.lease.assertHeld();
   announceOutage(ctx, driver);
 }

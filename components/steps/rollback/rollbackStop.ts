@@ -2,6 +2,7 @@
 // Before: a rollback is under way, and the release is paused, so nothing restarts the server.
 // After: no server pod exists, except possibly the pod of one follower whose node is lost.
 import { hasOtherKey, testKeyAfterKeyHolders } from "../../server/unseal/provenKey";
+import { renewLogin } from "../../run/renewLogin";
 import { deliveryOf } from "../../release/deliveryOf";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { OTHER_KEY, rollbackState } from "../../run/rollbackState";
@@ -84,9 +85,12 @@ export const rollbackStop: Step<"rollback-stop"> = {
     if (ctx.input.way === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
     await stopAllServers(ctx, "rollback", async () => {
+      const isAvailable = async (): Promise<boolean> =>
+        (await readServerState(ctx)).status0?.sealed === false;
+      await renewLogin(ctx.kube.config, isAvailable);
       await ctx.lease.assertHeld();
       if (ctx.input.way === "keep-writes" && (await isServingRaft(ctx))) await recordRaftIssuers(ctx);
-      await refuseUnwatchedOutage(async () => (await readServerState(ctx)).status0?.sealed === false);
+      await refuseUnwatchedOutage(isAvailable);
       announceOutage(ctx);
     });
   },

@@ -1,12 +1,12 @@
 // The kubelet unmounts a device that no pod wants in unmountDetachDevices (pkg/kubelet/volumemanager/reconciler of Kubernetes).
+import type { V1Job } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import type { V1Pod } from "@kubernetes/client-node";
-import type { KubeObject } from "../../../components/cluster/kubeObject";
-import { removeCopyContainer } from "../../../components/server/copyInPod";
-import { holdVolumes } from "../../../components/server/volumeHolder";
-import { PODS, StepFixture } from "../../support/fixtures/stepContext";
+import { until } from "../../../components/run/until";
+import { stopAllServers } from "../../../components/server/podControl";
+import { holdVolumes, whileVolumesFollow } from "../../../components/server/volumeHolder";
+import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext";
 
-const HOLDER = `${PODS}/openbao-raft-volume-holder`;
+const HOLDER = `${JOBS}/openbao-raft-volume-holder`;
 
 function serverOn(source: object = { csi: { driver: "driver.longhorn.io" } }) {
   const { kube, context, said } = new StepFixture("stop").rendered("file");
@@ -21,51 +21,70 @@ function serverOn(source: object = { csi: { driver: "driver.longhorn.io" } }) {
     })
     .put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0", { spec: { volumeName: "pv" } })
     .put("/api/v1/persistentvolumes/pv", { spec: source });
-  const holder = () => kube.peek<V1Pod & KubeObject>(HOLDER);
-  kube.onWrite(({ verb }) => {
-    if (verb === "create" && holder()) kube.put(HOLDER, { ...holder(), status: { phase: "Running" } });
+  const holder = () => kube.peek<V1Job>(HOLDER)?.spec;
+  kube.onWrite(({ verb, path }) => {
+    if (verb !== "create" || path !== JOBS) return;
+    const { metadata, spec } = holder()!.template;
+    kube.put(`${PODS}/holder-x`, {
+      metadata,
+      spec: { ...spec, nodeName: "node-1" },
+      status: { phase: "Running" },
+    });
   });
   return { kube, context, said, holder };
 }
 
-describe("the pod that keeps the server's volume attached during the cutover", () => {
-  it("mounts a CSI volume read-only on the server's node, and goes with the old pod", async () => {
+describe("the Job that keeps the server's volume attached during an outage", () => {
+  it("mounts a CSI volume read-only on the server's node, and goes away by itself", async () => {
     const { context, holder } = serverOn();
-    await holdVolumes(context);
-    const { metadata, spec } = holder()!;
-    assert.equal(metadata?.ownerReferences?.[0]?.uid, "old");
-    assert.equal(spec?.containers[0]?.volumeMounts?.find(({ name }) => name === "data")?.readOnly, true);
-    assert.match(JSON.stringify(spec.affinity), /required.*node-1/);
-    assert.deepEqual([spec.restartPolicy, spec.terminationGracePeriodSeconds], ["Always", 10]);
+    await holdVolumes(context, "cluster");
+    const { template, ttlSecondsAfterFinished } = holder()!;
+    const { containers, affinity } = template.spec!;
+    assert.equal(containers[0]?.volumeMounts?.find(({ name }) => name === "data")?.readOnly, true);
+    assert.match(JSON.stringify(affinity), /required.*node-1/);
+    assert.match(JSON.stringify(template.metadata), /trap exit TERM\\nsleep 45 /);
+    assert.deepEqual([ttlSecondsAfterFinished, affinity!.podAffinity], [0, undefined]);
   });
 
-  it("is removed if the cutover is called off, but keeps its grace period after the stop", async () => {
-    const { kube, context, holder } = serverOn();
-    await holdVolumes(context);
-    await removeCopyContainer(context);
+  it("lasts through the Jobs of an outage that the run drives, and draws the next pod to its node", async () => {
+    const { context, holder } = serverOn();
+    await stopAllServers(context, "rollback", () => undefined);
+    const { metadata, spec } = holder()!.template;
+    assert.match(JSON.stringify(metadata), /sleep 630 /);
+    assert.match(JSON.stringify(spec!.affinity!.podAffinity), /preferred.*pod-name":"openbao-0/);
+  });
+
+  it("is removed at once if the next pod gets another node, and the run says that the volume is moving", async () => {
+    const { kube, context, said, holder } = serverOn();
+    await holdVolumes(context, "cluster");
+    kube.patch(`${PODS}/openbao-0`, { spec: { nodeName: "node-2" } });
+    await whileVolumesFollow(context, () =>
+      until("the message", 5, async () => (said.length > 0 ? { value: true } : { seen: "none" }), 5),
+    );
     assert.equal(holder(), undefined);
-    kube.put(HOLDER, { metadata: { deletionTimestamp: "2027-01-01T00:00:00Z" } });
-    await removeCopyContainer(context);
-    assert.notEqual(holder(), undefined);
+    assert.match(
+      said.join(),
+      /openbao-0 has got another node, so its volume is moving from node-1 to node-2/,
+    );
   });
 
   it("is not started for a folder of the node", async () => {
     const { context, holder } = serverOn({ local: { path: "/data" } });
-    await holdVolumes(context);
+    await holdVolumes(context, "cluster");
     assert.equal(holder(), undefined);
   });
 
   it("is not started on a cordoned node, where it would delay the volume's move", async () => {
     const { kube, context, holder } = serverOn();
     kube.put("/api/v1/nodes/node-1", { spec: { unschedulable: true } });
-    await holdVolumes(context);
+    await holdVolumes(context, "cluster");
     assert.equal(holder(), undefined);
   });
 
   it("does not stop the cutover if it is refused", async () => {
     const { kube, context, said } = serverOn();
-    kube.fail("create", /pods$/, 403, "Forbidden");
-    await holdVolumes(context);
+    kube.fail("create", JOBS, 403, "Forbidden");
+    await holdVolumes(context, "cluster");
     assert.match(said.join(), /may include attaching the server's volume again.*Forbidden/);
   });
 });
