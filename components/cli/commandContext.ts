@@ -12,7 +12,9 @@ import type { StepContext } from "../run/step";
 import { formatShareCount, isFurtherShare } from "../run/stepEvents";
 import { readStepInput, STEP_INPUT, successorInput } from "../run/stepInput";
 import { messageText } from "../run/stepOutput";
-import { exitCodeOf, withContexts } from "../steps/runStep";
+import type { StepRecord } from "../run/stepRecord";
+import { loadStep } from "../steps/loadStep";
+import { exitCodeOf, runWithNext, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
 import { Interrupted, print, printError } from "./terminal";
 import { expectationOf, proveStackTarget } from "./stackTarget";
@@ -26,6 +28,11 @@ export interface CommandContext {
   /** Reads what the diagnosis needs. It uses neither a token nor the Lease. */
   readFacts(): Promise<StatusFacts>;
   withLease<T>(work: (ctx: StepContext) => Promise<T>): Promise<T>;
+}
+
+interface StepRunner {
+  /** Runs a step of the plan without Pulumi. */
+  runStep(step: StepRecord): Promise<unknown>;
 }
 
 interface Invocation {
@@ -46,7 +53,7 @@ interface Invocation {
  */
 export function runOnCluster(
   { stack, config: configured, step, title, failure, wayOut }: Invocation,
-  work: (command: CommandContext) => Promise<number>,
+  work: (command: CommandContext & StepRunner) => Promise<number>,
 ): Promise<number> {
   return withLiveAccess(configured, async (access) => {
     const { kube } = access;
@@ -65,6 +72,19 @@ export function runOnCluster(
         config,
         log,
         readFacts: async () => (await readStatusFacts(config, access, isDeadLocalProcess)).facts,
+        runStep({ id, script, stage }) {
+          // With withNext, a step does not repeat the notice that OpenBao is down.
+          const ofStep = { ...stepInput(id, config, stage), withNext: true };
+          const own = readStepInput({ [STEP_INPUT]: JSON.stringify(ofStep) });
+          return withContexts(target, own, runIdentity(process.pid), place, (stepContext) =>
+            runWithNext(
+              loadStep(script),
+              id,
+              (next) => ({ ...stepContext(next), log }),
+              () => undefined,
+            ),
+          );
+        },
         withLease: (locked) =>
           withContexts(target, input, runIdentity(process.pid), place, (stepContext) =>
             locked({ ...stepContext(step), log }),

@@ -31,6 +31,7 @@ import { copyStatusOf } from "../../cluster/copyContainer";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths";
 import { rehearsalCluster, rehearsalObstacle, rehearseLike } from "../localRehearsal";
+import { runWithoutStack, stepsThatEndOutage, withSettings } from "./withoutStack";
 import { applyDecision } from "../decide";
 import { readJournalOf } from "../../run/releaseJournal";
 import { stepsForConfig } from "../../run/plan";
@@ -184,6 +185,16 @@ export function createStageIo(
         (await withLiveAccess(config, (access) => readStatus(config, access, stack, true))).clients.served !==
         true
       );
+    },
+    async openOutage(settings) {
+      const config = tryRead(() => stackConfig(folder, stack));
+      const history = config && (await liveHistory(folder, stack));
+      if (config === undefined || history === undefined) return undefined;
+      if (phaseOf(currentEntries(history)).outage === undefined) return undefined;
+      if ((await liveStatus(folder, stack)).clients.served === true) return undefined;
+      const asked = withSettings(config, settings);
+      const steps = stepsThatEndOutage(history, asked);
+      return steps.length === 0 ? {} : { end: () => runWithoutStack(stack, asked, steps) };
     },
     canUndoAlone() {
       const config = stackConfig(folder, stack);

@@ -9,7 +9,7 @@ import { stackFile } from "../stackFile";
 import type { Status } from "../../gate/status/status";
 import type { StageArguments } from "./stageArguments";
 import { prose } from "../../text/prose";
-import { own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
+import { docsPath, own, setConfig as setConfigCommand, stackCommandLine } from "../../config/commands";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 import type { Decision } from "../../gate/approval/decisions";
 import type { RehearsalCluster } from "../localRehearsal";
@@ -67,6 +67,11 @@ export interface StageIo {
    * @throws Error if the stack's migration method has no rollback to file storage that keeps every write
    */
   canUndoAlone(): boolean;
+  /**
+   * Returns undefined unless a run has stopped OpenBao. Otherwise `end` runs the steps that end that outage without Pulumi,
+   * if there are any for these settings, and returns true if they have passed.
+   */
+  openOutage(settings: Settings): Promise<{ readonly end?: () => Promise<boolean> } | undefined>;
   /** Returns the cluster that a rehearsal would create on this machine, or undefined if it can create none. */
   rehearsalCluster(): RehearsalCluster | undefined;
   /** Returns the lines that say why a rehearsal of this stack would fail at its start, or undefined if it can start. */
@@ -289,6 +294,8 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
       if (plan?.screen !== undefined && plan.screen.question === undefined)
         return { code: STAGE_EXIT.refused };
       io.showErrors();
+      if (plan === undefined && !json && (await endOutageWithoutStack(run, io)))
+        return await previewAndUpdate({ ...run, followsUpdate: true }, io, review);
       const result = followsChange(run) ? `Stage ${run.name} was not started` : "Nothing was done";
       io.show(`${result}: the preview ended with exit code ${code}.`);
       return {
@@ -317,6 +324,25 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
     // Remove the plan files, so that an approved plan cannot be used twice.
     removePlanFiles();
   }
+}
+
+/**
+ * Offers to end an open outage after Pulumi has failed before it ran the program.
+ * @returns true if OpenBao is available again
+ */
+async function endOutageWithoutStack({ settings = {}, yes }: Run, io: StageIo): Promise<boolean> {
+  const outage = io.isLocked() || io.isInterrupted() ? undefined : await io.openOutage(settings);
+  if (outage === undefined) return false;
+  const state =
+    "OpenBao is down, and Pulumi cannot open the stack, perhaps because it needs this OpenBao for that.";
+  if (outage.end !== undefined) {
+    io.show(["", ...prose(`${state} The steps that end the outage need no stack.`)].join("\n"));
+    const answer = yes ? "yes" : await io.ask("Run them without Pulumi? Type yes: ");
+    if (answer?.trim() === "yes" && (await outage.end())) return true;
+  }
+  const takeover = `A new stack with a passphrase can take the migration over: see ${docsPath("troubleshooting.md#pulumi-does-not-run")}`;
+  io.show(["", ...prose(outage.end === undefined ? `${state} ${takeover}` : takeover)].join("\n"));
+  return false;
 }
 
 /** Shows the briefing, and returns true if the user types yes. */

@@ -43,6 +43,7 @@ export class FakePulumi implements StageIo {
   isInterrupted = () => false;
   isRolledBack = () => Promise.resolve(this.takenBack);
   isDownInCutover = () => Promise.resolve(this.down);
+  openOutage: StageIo["openOutage"] = () => Promise.resolve(undefined);
   canUndoAlone = () => true;
   rehearsalObstacle: StageIo["rehearsalObstacle"] = () => undefined;
   rehearsalCluster: StageIo["rehearsalCluster"] = () => undefined;

@@ -21,6 +21,29 @@ describe("npm run stage", () => {
 
   const verbs = () => fixture.calls.map((call) => call[0]);
 
+  describe("if Pulumi cannot open the stack during an outage", () => {
+    let ends = 0;
+    beforeEach(() => {
+      ends = 0;
+      Object.assign(fixture, { gateRan: false, previewCode: 255 });
+      const end = async () => (ends++, Object.assign(fixture, { gateRan: true, previewCode: 0 }), true);
+      fixture.openOutage = async () => (ends === 0 ? { end } : undefined);
+    });
+
+    it("ends the outage without Pulumi, and then continues with it", async () => {
+      assert.equal(await runStage(WANTED, fixture), 0);
+      assert.deepEqual([ends, verbs()], [1, ["preview", "preview", "up"]]);
+      assert.match(fixture.questions[0]!, /without Pulumi/);
+    });
+
+    it("does nothing without a yes, and names the takeover", async () => {
+      fixture.answer = "no";
+      assert.equal(await runStage(WANTED, fixture), 1);
+      assert.deepEqual([ends, verbs()], [0, ["preview"]]);
+      assert.match(fixture.said.join(" "), /troubleshooting.md#pulumi-does-not-run/);
+    });
+  });
+
   it("goes forward again after a way back, and changes the config only after the yes", async () => {
     Object.assign(fixture.withStackFile(), { takenBack: true, stageInFile: "verify" });
     assert.equal(await runStage(WANTED, fixture), 0);
