@@ -150,6 +150,11 @@ can_decrypt_tls() {
     (cd "$1" && awk 'NR > 2' "$KEEP/raft-tls.sum" | sha256sum -c - 2> /dev/null | grep -q ': OK$')
 }
 
+# BusyBox's date has only whole seconds.
+now_ms() {
+  awk '{ printf "%.0f", $1 * 1000 }' /proc/uptime 2> /dev/null || echo "$(date +%s)000"
+}
+
 # Before migrate writes to Raft, it waits one to two seconds for an election in which it is the only voter. OpenBao
 # multiplies that timeout by performance_multiplier in 64-bit integers, where this number acts as 1/25. The value is
 # not stored, so it affects no server (docs/adr/0015-no-election-in-the-outage.md).

@@ -6,11 +6,6 @@
 EXIT_COPY_FAILED=30
 EXIT_COPY_BACK_FAILED=31
 
-# BusyBox's date has only whole seconds.
-now_ms() {
-  awk '{ printf "%.0f", $1 * 1000 }' /proc/uptime 2> /dev/null || echo "$(date +%s)000"
-}
-
 # Runs the command in the remaining arguments beside the function $1, and adds the time of both to $copy_ms.
 timed_beside() {
   timer=$(now_ms)

@@ -43,7 +43,9 @@ else
   cp "$DATA/vault.db" "$WORK/source/" 2> "$WORK/source.log" ||
     finish "$EXIT_COPY_FAILED" "{\"problem\":\"copy-failed\",\"why\":\"$(classify_failure "$WORK/source.log")\"}"
 fi
+started_ms=$(now_ms)
 extract_raft_store "$WORK/source"
+extract_ms=$(($(now_ms) - started_ms))
 rm -rf "$WORK/source"
 [ -f "$FILES/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'
 remove_partial_copies || true
@@ -79,4 +81,4 @@ rm -rf "$TABLES/replaced" "$TABLES"
 { mkdir -p "$TABLES" && cp -R "$WORK/tables" "$TABLES/files" && flush_volume && cp "$WORK/replaced" "$TABLES/replaced"; } 2> /dev/null ||
   { rm -rf "$TABLES/replaced" "$TABLES"; finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
 flush "$TABLES/replaced" "$TABLES"
-finish "$EXIT_OK" "{\"entries\":$copied,\"tables\":$(find "$TABLES/files" -type f | wc -l)}"
+finish "$EXIT_OK" "{\"entries\":$copied,\"extractMs\":$extract_ms,\"tables\":$(find "$TABLES/files" -type f | wc -l)}"

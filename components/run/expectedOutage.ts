@@ -64,6 +64,27 @@ export function expectedOutageSeconds(
   return Math.round(KUBERNETES_SECONDS + work + (hook === "unknown" ? 0 : hook) + init + distance);
 }
 
+/** The seconds that Kubernetes needs in a rollback to stop the server, run a Job, apply the chart and start the server. */
+const ROLLBACK_SECONDS = 9;
+/** After a rollback has extracted the entries, it copies them to the volume, and hashes them on both sides. */
+const ROLLBACK_WORK = 2;
+
+/**
+ * Estimates for how many seconds a rollback with every write keeps clients out. Until its own trial has run, the times of
+ * the cutover's trial stand in. Returns undefined if neither has measured any.
+ */
+export function expectedRollbackSeconds(
+  journal: readonly JournalEntry[],
+  { hook = 0, init = 0, distance = 0 }: OutageDelays,
+  extractMs = lastDone(journal, "rollback-trial")?.observed.extractMs,
+): number | undefined {
+  const { copyMs, diskMs = 0, startCpuMs = 0 } = measuredStore(journal)?.times ?? {};
+  const workMs = extractMs === undefined ? copyMs : ROLLBACK_WORK * extractMs;
+  if (workMs === undefined) return undefined;
+  const delays = (hook === "unknown" ? 0 : hook) + init + distance;
+  return Math.round(ROLLBACK_SECONDS + (workMs + diskMs + startCpuMs) / 1000 + delays);
+}
+
 /** Returns the seconds that the distance between this machine and the API server adds to the outage. */
 export function distanceSeconds(roundTripMs: number, task: keyof typeof ROUND_TRIPS): number {
   return Math.round((ROUND_TRIPS[task] * roundTripMs) / 1000);

@@ -16,7 +16,12 @@ import { deliveryInfo } from "../../release/deliveryInfo";
 import { readRelease } from "../../release/releaseReader";
 import { raftLayer } from "../../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../../release/values/raftTarget";
-import { describeExpectedOutage, distanceSeconds, measuredStore } from "../../run/expectedOutage";
+import {
+  describeExpectedOutage,
+  distanceSeconds,
+  expectedRollbackSeconds,
+  measuredStore,
+} from "../../run/expectedOutage";
 import { formatAge, rollbackState } from "../../run/rollbackState";
 import type { ClusterState } from "../read/clusterState";
 import type { ArgoView } from "../deliveries/argocd/readArgo";
@@ -59,6 +64,16 @@ function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {
 /** Returns true if the run begins the outage of the cutover. */
 export function stopsServer(state: ClusterState, config: MigrationConfig): boolean {
   return dueStages(state, config).includes("cutover") && !state.path.keepsStore && !hasStopped(state);
+}
+
+/** Returns true if the run begins the outage of a rollback to file storage. */
+export function stopsServersForRollback(state: ClusterState, { rollback }: MigrationConfig): boolean {
+  return (
+    rollback !== false &&
+    rollback !== "one-node" &&
+    isDataMigrated(state) &&
+    activePod(state.servers) !== undefined
+  );
 }
 
 /**
@@ -152,7 +167,7 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
   if (config.rollback === true) {
     const lines = [
       ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
-      ...briefingRow("Outage", unsealed),
+      ...briefingRow("Outage", [unsealed, describeVolumeMove(state)].filter(Boolean).join("; ")),
       ...briefingRow("LOST", `every write since ${formatAge(fileDataAsOf, new Date(state.takenAt))}`),
       ...briefingRow(
         "Not counted",
@@ -167,7 +182,11 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
     ...prose(
       `The rollback ${tries ? "is first tried on a copy, while OpenBao is still available. Then it stops all servers, copies" : "copies"} the data from Raft back to file storage, starts ${first} on that storage, and compares the content.`,
     ),
-    ...briefingRow("Outage", `${tries ? "from when the servers stop " : ""}${unsealed}`),
+    ...briefingRow(
+      "Outage",
+      `${tries ? `${estimatedRollback(state)}from when the servers stop ` : ""}${unsealed}`,
+    ),
+    ...briefingRow("Not counted", describeVolumeMove(state)),
     ...briefingRow(
       "Key shares",
       tries && unsealMethodIn(state, config) === "people"
@@ -178,6 +197,22 @@ function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefin
     ...briefingRow("Lost", "nothing. Raft's files and the old file storage stay on the volume"),
   ];
   return { lines, question: "Roll back to file storage on" };
+}
+
+/** Returns the beginning of the sentence about the outage, or "" if nothing has been measured. */
+function estimatedRollback(state: ClusterState): string {
+  const journal = valueOr(state.journal, []);
+  const distance = distanceSeconds(state.roundTripMs, "run-job");
+  const seconds = expectedRollbackSeconds(journal, { ...startDelays(state), distance });
+  const isOwn = lastDone(journal, "rollback-trial")?.observed.extractMs !== undefined;
+  const basis = isOwn ? "by the rollback's last trial" : "if the store has not grown since the cutover";
+  return seconds === undefined ? "" : `about ${seconds} s ${basis}: `;
+}
+
+function describeVolumeMove({ volumes }: ClusterState): string | undefined {
+  return valueOr(volumes, []).some(({ isCsi }) => isCsi)
+    ? "if the pod gets another node, detaching and attaching its CSI volumes adds to the outage"
+    : undefined;
 }
 
 /** Says who writes the issuer of identity tokens after a rollback that keeps every write. */
@@ -260,10 +295,9 @@ function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
 
 /** Names what can add to the outage, and is not part of the estimate. */
 function uncountedDelays(state: ClusterState): string | undefined {
-  const hasCsi = valueOr(state.volumes, []).some(({ isCsi }) => isCsi);
   const runsJob = state.path.fromFileStorage && whyMachineIsNeeded(state) !== undefined;
   const delays = [
-    ...(hasCsi ? ["attaching the CSI volume again can add to the outage"] : []),
+    ...[describeVolumeMove(state) ?? []].flat(),
     ...(runsJob ? ["a Job has to start, and the kubelet may change the owner of every file"] : []),
   ];
   return delays.length === 0 ? undefined : delays.join("; ");

@@ -1,9 +1,10 @@
 // Builds the text that the `stage` command shows in place of Pulumi's preview.
 import type { MigrationConfig } from "../../config/configSchema";
-import { briefingOf, readChanges, stopsServer } from "./briefing";
+import { briefingOf, readChanges, stopsServer, stopsServersForRollback } from "./briefing";
 import type { Gate } from "../evaluate";
 import { warningsOf } from "../findingLines";
-import { observe } from "../read/observed";
+import { outageNeeds } from "./outageNeeds";
+import { observe, valueOr } from "../read/observed";
 import { blocks, shortReport } from "../report";
 import { warningLines } from "../status/statusText";
 import { COLUMNS } from "../../text/prose";
@@ -28,14 +29,18 @@ export async function screenOf(gate: Gate, asked: MigrationConfig, target: strin
     readChanges(kube, state, { ...config, stage: goal }),
   );
   const { lines, outage, question } = briefingOf(state, config, goal);
+  const stops = config.rollback ? stopsServersForRollback(state, config) : stopsServer(state, config);
+  const needs = stops
+    ? valueOr(await observe("the routes", CHANGES_MS, () => outageNeeds(kube, state, config)), [])
+    : [];
   const ofServer =
     diagnosis.warning === undefined ? [] : [{ key: diagnosis.warning, lines: warningLines(diagnosis) }];
   return {
     findings,
     warnings: [...ofServer, ...warningsOf(report, COLUMNS)],
     changes: changes.known ? changes.value : [`The changes cannot be shown: ${changes.why}`],
-    briefing: [...lines],
-    ...(outage && { outage: [...outage] }),
+    briefing: [...lines, ...needs],
+    ...(outage && { outage: [...outage, ...needs] }),
     question: `${question} ${target}?`,
     stopsServer: stopsServer(state, config),
     subject: digest([target, { ...asked, stage: undefined }]),

@@ -25,6 +25,7 @@ import { actAndRecord } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnstorableNames } from "./unstorableNames";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
+import { expectedRollbackSeconds } from "../../run/expectedOutage";
 import { amount } from "../../text/text";
 import { pulumi as pulumiCommand } from "../../config/commands";
 
@@ -38,6 +39,8 @@ declare module "../../cluster/stepFacts" {
         equal: number;
         tables: number;
         onDisk: boolean;
+        /** How long it took to copy the entries from Raft into files. */
+        extractMs: number;
         /** True if no server was running, so that the copy had the data of no mount except the identity store. */
         withoutMounts: boolean;
       };
@@ -64,6 +67,11 @@ export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
       readServerState(ctx),
     ]);
     const tried = await tryAndCompare(ctx, { leader: raft.bao, quiet, size, node: pod0?.spec?.nodeName });
+    const seconds = expectedRollbackSeconds(await ctx.journal.entries(), {}, tried.extractMs);
+    if (tried.extractMs !== undefined)
+      ctx.log(
+        `by this trial, the outage will last about ${seconds} s, plus the time of your hooks and init containers`,
+      );
     return { ...tried, bytes: size.bytes };
   },
 

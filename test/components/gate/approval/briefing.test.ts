@@ -95,7 +95,7 @@ describe("what stage says before its question", () => {
     const fixture = beforeCutover().patch("/api/v1/persistentvolumes/pv-data-0", { spec: { csi } });
     assert.match(
       await briefed(fixture, { stage: "cutover" }),
-      /Not counted attaching the CSI volume again can add/,
+      /Not counted if the pod gets another node, detaching and attaching its CSI volumes adds/,
     );
   });
 

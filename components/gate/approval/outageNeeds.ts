@@ -1,0 +1,47 @@
+// Words what the user may rely on during an outage, and will then not have.
+import { at, nameOf } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient";
+import { loginMinutes, SOON_MINUTES } from "../../cluster/loginExpiry";
+import type { MigrationConfig } from "../../config/configSchema";
+import { liveServerObjects } from "../../release/edits/liveObject";
+import { clean } from "../../text/text";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { briefingRow } from "./briefing";
+
+/** Returns further rows for the question before a cutover or a rollback. */
+export async function outageNeeds(
+  kube: KubeReader,
+  state: ClusterState,
+  config: MigrationConfig,
+): Promise<string[]> {
+  const [login, routes] = await Promise.all([describeLogin(kube), describeRoutes(kube, state, config)]);
+  return [...briefingRow("Login", login), ...briefingRow("Unsealing", routes)];
+}
+
+async function describeLogin({ config }: KubeReader): Promise<string | undefined> {
+  const minutes = await loginMinutes(config);
+  if (minutes === undefined || minutes >= SOON_MINUTES) return undefined;
+  const expires = `your Kubernetes login expires in ${minutes} min`;
+  return config.getCurrentUser()?.exec === undefined
+    ? `${expires}, and this run cannot renew it. Log in again first`
+    : `${expires}. The run asks your credential plugin again directly before the stop. If that plugin needs this OpenBao, have another kubeconfig ready for a longer outage`;
+}
+
+/** On Raft, the chart points its routes at the Service for the active node, which has no sealed server. */
+async function describeRoutes(
+  kube: KubeReader,
+  { raftWrites }: ClusterState,
+  { namespace, release }: MigrationConfig,
+): Promise<string | undefined> {
+  const live = (await liveServerObjects(kube, namespace, release))
+    .filter(
+      (one) =>
+        /Ingress|Route/.test(one.kind ?? "") &&
+        JSON.stringify(at(one, "spec")).includes(`"${release}-active"`),
+    )
+    .map((one) => `${one.kind} ${nameOf(one)}`);
+  const names = [...new Set([...live, ...(valueOr(raftWrites, undefined)?.routes?.names ?? [])])];
+  if (names.length === 0) return undefined;
+  return `with the Helm values for Raft, no sealed server can be reached through ${clean(names.join(" or "), 300)}, not even its UI. The command status shows how to unseal without that`;
+}
