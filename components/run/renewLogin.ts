@@ -13,7 +13,7 @@ export async function renewLogin(config: KubeConfig, isAvailable: () => Promise<
   const minutes = await loginMinutes(config);
   if (minutes !== undefined && minutes < SOON_MINUTES && (await isAvailable()))
     throw new Refused(
-      `the server was not stopped, because your Kubernetes login expires in ${minutes} min, and ${failure.message}`,
+      `the server was not stopped, because your Kubernetes login expires within ${minutes + 1} min, and ${failure.message}`,
       "F11",
       "Log in to Kubernetes again.",
     );

@@ -228,7 +228,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "if (entryBytes(largestFile) > maxEntrySize)",
     by: "if (entryBytes(largestFile) < 0)",
     test: "test/components/steps/cutover/suitableConfig.test.ts",
-    red: /is taken back before the stop if it lacks a setting \(I13\)/,
+    red: /is taken back before the stop if the chart does not render the setting that it lacks \(I13\)/,
   },
   {
     bug: "vault#12487",

@@ -22,7 +22,7 @@ export async function outageNeeds(
 async function describeLogin({ config }: KubeReader): Promise<string | undefined> {
   const minutes = await loginMinutes(config);
   if (minutes === undefined || minutes >= SOON_MINUTES) return undefined;
-  const expires = `your Kubernetes login expires in ${minutes} min`;
+  const expires = `your Kubernetes login expires within ${minutes + 1} min`;
   return config.getCurrentUser()?.exec === undefined
     ? `${expires}, and this run cannot renew it. Log in again first`
     : `${expires}. The run asks your credential plugin again directly before the stop. If that plugin needs this OpenBao, have another kubeconfig ready for a longer outage`;

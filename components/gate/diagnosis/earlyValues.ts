@@ -37,7 +37,11 @@ export function leftValuesAdvice(facts: StatusFacts): Pick<Finding, "evidence" |
   const last = valueOr(facts.journal, []).at(-1);
   const { asked }: EveryStep = last?.observed ?? {};
   const isAsked = asked === "set" || (last?.step === "ask-raft-values" && last.beat === "done");
-  if (isAsked)
+  // The checks stop a cutover whose values the user's tool has applied only in part.
+  const isComplete =
+    valueOr(facts.statefulSet, undefined)?.setsNodeId === true &&
+    valueOr(facts.activeEndpoints, undefined)?.exists !== false;
+  if (isAsked && isComplete)
     return {
       evidence: [
         "The Helm values for Raft are applied, so continue the cutover now. If you cannot, the command repair gives the server its old config back.",

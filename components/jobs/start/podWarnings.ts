@@ -5,6 +5,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../text/text";
 import { containsCredential } from "../../openbao/config/targetValues";
 
+const MOVE_MS = 90_000;
 const SHOWN_WARNINGS = 3;
 /** Matches OpenBao tokens, and keys in hex or base64. It avoids matching file paths. */
 const SECRET = /\b(?:hv[sbr]|[sbr])\.[\w-]{20,}|(?<![\w/.])[A-Za-z0-9+/]{40,}={0,2}/g;
@@ -87,6 +88,8 @@ function stillConcerns(event: Event, pod: V1Pod): boolean {
     ({ type, status }) => type === "PodReadyToStartContainers" && status === "True",
   );
   if (event.reason === "FailedAttachVolume" && isMounted === true) return false;
+  // Kubernetes reports this once for each volume that moves to another node, which takes a while and is no fault.
+  if (event.message?.startsWith("Multi-Attach") && Date.now() - eventTimeMs(event) < MOVE_MS) return false;
   // A sealed server fails the chart's readiness probe by design.
   if (event.message?.startsWith("Readiness probe") === true) return false;
   // Once the pod is running, its volumes and its network are set up, so only events about a container still

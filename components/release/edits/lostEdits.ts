@@ -81,6 +81,8 @@ export function judgeEdits(
   ];
   const reasons = new Set(edits.flatMap((edit) => whyItMustStay(edit, of) ?? []));
   const ids = edits.filter((edit) => whyItMustStay(edit, of) === undefined).map(idOf);
+  // An upgrade that is meant to keep a rejected edit would fail on it, too.
+  const keepable = edits.filter(({ rejection, field }) => rejection === undefined || IMMUTABLE.test(field));
   const consent: RemedyPart[] = [
     `To give up ${reasons.size > 0 ? "the other" : "these"} edits instead:`,
     setConfig(Object.fromEntries(ids.map((id, n) => [`discardEdits[${given.length + n}]`, id]))),
@@ -89,9 +91,9 @@ export function judgeEdits(
     why: found.join("; "),
     remedy: [
       ...more.map((text) => `Also ${text}.`),
-      ...howToKeep(edits, of),
+      ...(keepable.length > 0 ? howToKeep(keepable, of) : []),
       ...reasons,
-      ...howToUndo(edits.filter(({ field }) => !IMMUTABLE.test(field))),
+      ...howToUndo(edits.filter((edit) => !keepable.includes(edit))),
       ...(ids.length > 0 ? consent : []),
     ],
   };

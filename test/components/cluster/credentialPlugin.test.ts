@@ -126,7 +126,9 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
       const config = loadKubeConfig();
       await config.applyToHTTPSOptions({});
       const renewal = renewLogin(config, async () => isAvailable);
-      await (refuses ? assert.rejects(renewal, /expires in 4 min, and the credential plugin "sh"/) : renewal);
+      await (refuses
+        ? assert.rejects(renewal, /expires within 5 min, and the credential plugin "sh"/)
+        : renewal);
       assert.deepEqual(runs(), [1, 2]);
     });
 

@@ -168,6 +168,21 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     );
   });
 
+  it("one whose volume is moving by a Multi-Attach error only if that has lasted", async () => {
+    for (const [seconds, isShown] of [
+      [10, false],
+      [100, true],
+    ] as const) {
+      const fixture = withPod({ nodeName: "node-1" }, { phase: "Pending" });
+      const lastTimestamp = new Date(Date.now() - seconds * 1000).toISOString();
+      fixture.kube.put("/api/v1/namespaces/openbao/events/moving", {
+        ...{ type: "Warning", involvedObject: OWN, lastTimestamp },
+        ...{ reason: "FailedAttachVolume", message: "Multi-Attach error for volume" },
+      });
+      assert.equal(/Multi-Attach/.test(await toldBy(fixture, answer)), isShown);
+    }
+  });
+
   it("one that runs by its failed hook, and not by what it has got over or by being sealed", async () => {
     const fixture = withPod({ nodeName: "node-1" }, { phase: "Running" });
     const container = { ...OWN, fieldPath: "spec.containers{openbao}" };

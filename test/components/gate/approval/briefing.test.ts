@@ -199,6 +199,24 @@ describe("what stage says before its question", () => {
       assert.match(await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback }), /Lost nothing/);
   });
 
+  it("estimates a rollback's outage from its own trial, and until that has run from the cutover's", async () => {
+    const measured = [
+      ...UNTIL_UNSEAL,
+      ["file-copy", "done", { entries: 9 }],
+      ["trial", "done", { copyMs: 4000, diskMs: 1000, startCpuMs: 1000 }],
+    ] as const;
+    const briefedAfter = (entries: Parameters<typeof withJournal>[1]) =>
+      briefed(withJournal(raftFixture(), entries), { rollback: "keep-writes" });
+    assert.match(
+      await briefedAfter(measured),
+      /Outage about 15 s if the store has not grown since the cutover/,
+    );
+    assert.match(
+      await briefedAfter([...measured, ["rollback-trial", "done", { extractMs: 10_000 }]]),
+      /Outage about 31 s by the rollback's last trial/,
+    );
+  });
+
   it("calls a rollback by its name, with what it loses", async () => {
     const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: true });
     assert.match(

@@ -28,7 +28,7 @@ describe("what the question before an outage says that the user will lack", () =
   });
 
   it("names a login that expires soon", async () => {
-    assert.match(await rowsOf(standaloneFixture(), 330), /Login your Kubernetes login expires in 5 min/);
+    assert.match(await rowsOf(standaloneFixture(), 330), /Login your Kubernetes login expires within 6 min/);
   });
 
   for (const [when, fixtureOf, name] of [

@@ -54,7 +54,10 @@ describe("Helm values for Raft that are applied while the old server runs", () =
   it("stop no run once the step has asked, but the status says who cannot reach the server", async () => {
     const fixture = withRaftValues(askedSource());
     const { state, commands, problems } = await shown(fixture, EXTERNAL);
-    assert.deepEqual([state, commands, problems], ["breaks-on-restart", [LABEL], 0]);
+    assert.deepEqual(
+      [state, commands, problems],
+      ["breaks-on-restart", [LABEL, "npm run repair -- prod"], 0],
+    );
     const { clients } = await readStatus(configOf(EXTERNAL), fixture.access, "prod");
     assert.match(clients.why ?? "", /do NOT reach openbao-0/);
   });

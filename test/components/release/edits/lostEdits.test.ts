@@ -196,7 +196,7 @@ describe("edits that a Helm upgrade would undo", () => {
         /cannot be given up, because Kubernetes would reject the upgrade: .*1 handler type/,
       );
       assert.match(finding, remedy);
-      assert.doesNotMatch(finding, /workingDir|hunter2|discardEdits/);
+      assert.doesNotMatch(finding, /workingDir|hunter2|discardEdits|keep-edits/);
     });
 
   it("passes what a killed upgrade of this program has written, but not somebody else's", async () => {
