@@ -4,7 +4,7 @@ import { parse, stringify } from "yaml";
 import { removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
-import type { ReleaseName } from "../release";
+import { wantsRaft, type ReleaseName } from "../release";
 import { merged, mergedChanges } from "./mergeValues";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import type { StepContext } from "../../run/step";
@@ -39,7 +39,11 @@ export function applyLayers(
   config: object,
   [raft, pauseSecret = {}, replicas]: Layers,
 ): Record<string, unknown> {
-  const layers = [layerOf(raft), overlayOf(pauseSecret), layerOf(replicas)];
+  const [ofRaft, overlay] = [layerOf(raft), overlayOf(pauseSecret)];
+  // A return to the old values deletes the Raft layer first. So an overlay that undoes that layer is outdated: a run of
+  // release 1.3.0 has died while it took the values back, and the next one has completed the cutover.
+  const isOutdated = wantsRaft({ values: ofRaft }) && !wantsRaft({ values: merged(ofRaft, overlay) });
+  const layers = [...(isOutdated ? [overlay, ofRaft] : [ofRaft, overlay]), layerOf(replicas)];
   return layers.reduce<Record<string, unknown>>(merged, { ...config });
 }
 
