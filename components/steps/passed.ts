@@ -8,6 +8,8 @@ import { entriesOfRun, buildEvidence, linkBefore, computeLink, notPassed } from 
 import { planDigest } from "../run/evidence/planDigest";
 import { STAGES, type Stage } from "../config/configSchema";
 import type { Facts, Step, StepContext, Observation } from "../run/step";
+import { isEndOf } from "../run/phase";
+import { refuseSealedVoters } from "./replicas/sealedVoters";
 import { removeUnusedInventories } from "./inventorySteps";
 
 declare module "../cluster/stepFacts" {
@@ -36,6 +38,10 @@ export const passed: Step<`passed-${Stage}`> = {
     const evidence = run === undefined ? undefined : buildEvidence(run).stages[stageOf(ctx)];
     if (evidence !== undefined)
       return { state: "done", observed: { passedAt: evidence.passedAt, ...rehearsalFacts(ctx) } };
+    // A run that has ended in this step leaves no other step of the stage to look at the servers again.
+    const hasVoters = ["replicas", "verify", "land"].includes(stageOf(ctx));
+    if (hasVoters && !(await ctx.journal.entries()).some(isEndOf(stageOf(ctx))))
+      await refuseSealedVoters(ctx);
     const why = whyNotPassed(ctx, run);
     if (why === undefined) return { state: "todo", observed: {} };
     // The run does not fail if the stage cannot be recorded as passed, because only other stacks need that

@@ -118,6 +118,13 @@ describe("no state of a stage or a rollback is a dead end", function () {
       { unseal: "key Secret", repeats: true },
     ],
     [
+      "a voter is sealed when only the stage's last step is repeated",
+      "replicas",
+      /^passed-replicas: /,
+      "a follower",
+      { unseal: "key Secret", repeats: true },
+    ],
+    [
       "a follower is sealed while the merge is awaited",
       "land",
       /^resume: .*raft\/configuration/,

@@ -5,7 +5,7 @@
 import type { V1PodDisruptionBudget, V1StatefulSet } from "@kubernetes/client-node";
 import { isEntryOf } from "../../cluster/journal";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { raftPeers, sealStatusIfUp } from "../../openbao/openBaoStatus";
+import { raftPeers } from "../../openbao/openBaoStatus";
 import { allowedDisruptions, budgetView } from "../../cluster/budget";
 import { selectorMatchesLabels } from "../../cluster/selector";
 import { applyRelease } from "../../release/applyRelease";
@@ -16,10 +16,11 @@ import { readServerState, podNames } from "../../server/serverState";
 import { wantedReplicas } from "../../release/release";
 import { hasRun } from "../../run/setAside";
 import { readMembership, clearNonVoterMarks } from "./votes";
+import { refuseSealedVoters } from "./sealedVoters";
 import { endLeaderOnly } from "../../server/leaderOnly";
 import { podUids, restartedPods } from "../../server/serverPods";
 import { amount } from "../../text/text";
-import { docsPath, own } from "../../config/commands";
+import { docsPath } from "../../config/commands";
 import { NOTE } from "../../run/stepEvents";
 import { refuseLosingEdits } from "../editGuard";
 
@@ -114,22 +115,10 @@ export const applyReplicas: Step<"apply-replicas"> = {
       );
     }
     if (voters === 1) return { peers, leader };
-    await refuseSealedVoters(ctx, podNames(statefulSet));
+    await refuseSealedVoters(ctx);
     return { peers, leader, podDisruptionBudget: await checkDisruptionBudget(ctx, statefulSet) };
   },
 };
-
-/** A follower may have restarted since its own step has passed, and Raft's list of peers does not show that. */
-async function refuseSealedVoters(ctx: StepContext, pods: readonly string[]): Promise<void> {
-  const statuses = await Promise.all(pods.map((pod) => sealStatusIfUp(ctx.bao(pod))));
-  const sealed = pods.filter((_, at) => statuses[at]?.sealed !== false);
-  if (sealed.length > 0)
-    throw new Refused(
-      `every voter must be unsealed, but ${sealed.join(" and ")} ${sealed.length === 1 ? "is" : "are"} sealed or down, so the failure of one more server could stop OpenBao`,
-      "I28",
-      ["This command waits for the servers, and unseals them:", own("unseal")],
-    );
-}
 
 /**
  * Removes the non-voter marks of followers beyond the configured replica count. An interrupted run with a

@@ -20,7 +20,7 @@ const NS = "openbao";
 function stepOf(fixture: StepFixture, stage: Stage, plan = PLAN): StepContext {
   const journal = new Journal(fixture.kube, NS, "tester", PLAN.program);
   const input = { ...fixture.context.input, step: `passed-${stage}`, plan, stageSteps: idsOf(stage) };
-  return { ...fixture.context, journal, input };
+  return { ...fixture.threeVoters().context, journal, input };
 }
 
 /** Steps of a stage with the config's defaults. */

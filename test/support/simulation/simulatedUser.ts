@@ -175,16 +175,16 @@ export class SimulatedUser {
       return contextOf(input.step).journal.append({ step: input.step, beat: "done", observed: {} });
     const script = textAt(inputs, "create")!;
     const step = (steps[script] ??= loadStep(script));
-    if (input.step.startsWith("passed-")) this.assertNoSealedVoter(input.step);
     await runWithNext(step, input.step, contextOf, () => undefined).catch(async (error: unknown) => {
       if (!process.hasFailedInCleanUp) await this.assertNoFinishedPod();
       throw error;
     });
+    if (input.step.startsWith("passed-")) this.assertNoSealedVoter(input.step);
   }
 
   private assertNoSealedVoter(step: string): void {
     const sealed = this.cluster.servers.sealedVoters();
-    assert.deepEqual(sealed, [], `The run has reached step ${step} with a sealed voter.`);
+    assert.deepEqual(sealed, [], `Step ${step} has passed with a sealed voter.`);
   }
 
   /** This holds whenever a run has passed or a step has failed, unless the fault has hit the removal of those pods. */
