@@ -4,11 +4,11 @@ import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 import { claimUse } from "../cluster/claimUse";
 import { at, nameOf, textAt, textsAt } from "../cluster/fields";
-import { KubeError, removeIfExists } from "../cluster/kubeClient";
+import { KubeError, removeIfExists, retryTransient } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { clean } from "../text/text";
-import { buildJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
+import { buildJob, isOwnJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
 import { withImageUser } from "../jobs/podSecurity";
 import { probeResources } from "../jobs/start/podResources";
 import { ifForbidden } from "../release/ifForbidden";
@@ -95,24 +95,28 @@ export async function whileVolumesFollow<T>(ctx: StepContext, work: () => Promis
 
 async function followVolumes(ctx: StepContext, signal: AbortSignal): Promise<void> {
   const claims = (await attachedVolumes(ctx, true)).map((one) => claimOf(ctx, one));
+  // Other people's pods do not count, because they can use a shared volume on any node.
+  const needsVolumes = (pod: Pod): boolean =>
+    (nameOf(pod) === `${ctx.input.release}-0` || isOwnJob(pod)) &&
+    Boolean(pod.spec?.nodeName) &&
+    !/Succeeded|Failed/.test(pod.status?.phase ?? "") &&
+    claims.some((one) => claimUse(pod.spec, one));
+  const known = new Set<string>();
   let node: string | undefined;
   while (claims.length > 0) {
-    const pods = await ctx.kube.list<Pod>(podsPath(ctx.input.namespace)).catch(() => []);
-    const users = pods.filter(
-      ({ spec, status }) =>
-        spec?.nodeName &&
-        !/Succeeded|Failed/.test(status?.phase ?? "") &&
-        claims.some((one) => claimUse(spec, one)),
+    const pods = (await ctx.kube.list<Pod>(podsPath(ctx.input.namespace)).catch(() => [])).filter(
+      needsVolumes,
     );
-    node ??= (users.find((one) => one.metadata?.labels?.["app"] === HOLDER) ?? users[0])?.spec?.nodeName;
-    const moved = users.find(
-      (one) => one.spec?.nodeName !== node && one.metadata?.deletionTimestamp === undefined,
-    );
+    const holder = pods.find(({ metadata }) => metadata?.labels?.["app"] === HOLDER);
+    node ??= (holder ?? pods[0])?.spec?.nodeName;
+    const added = pods.filter((pod) => pod !== holder && !known.has(pod.metadata?.uid ?? ""));
+    for (const { metadata } of added) known.add(metadata?.uid ?? "");
+    const moved = added.find(({ spec }) => spec?.nodeName !== node);
     if (moved !== undefined && !signal.aborted) {
-      await releaseVolumes(ctx);
       ctx.log(
         `${nameOf(moved)} has got another node, so its volume is moving from ${clean(node ?? "")} to ${clean(moved.spec?.nodeName ?? "")}. That adds to the outage. Kubernetes reports a Multi-Attach error until the volume is detached, and you need to do nothing`,
       );
+      await retryTransient(() => releaseVolumes(ctx));
       node = moved.spec?.nodeName;
     }
     await delay(FOLLOW_MS, undefined, { signal });

@@ -58,8 +58,10 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     const { kube, context, said, holder } = serverOn();
     await holdVolumes(context, "cluster");
     kube.patch(`${PODS}/openbao-0`, { spec: { nodeName: "node-2" } });
+    const { spec } = kube.peek<{ spec: object }>(`${PODS}/openbao-0`)!;
+    kube.put(`${PODS}/a-reader`, { spec: { ...spec, nodeName: "node-3" } });
     await whileVolumesFollow(context, () =>
-      until("the message", 5, async () => (said.length > 0 ? { value: true } : { seen: "none" }), 5),
+      until("the release", 5, async () => (holder() ? { seen: "the Job" } : { value: true }), 5),
     );
     assert.equal(holder(), undefined);
     assert.match(
