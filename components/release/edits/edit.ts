@@ -62,6 +62,13 @@ export function isSetByHand({ object, path }: Pick<Edit, "object" | "path">): bo
   return managers.length > 0 && managers.every((manager) => editor.test(manager));
 }
 
+/** Returns true if both edits are about the same field, or one is about a part of the other's field. */
+export function overlaps({ field: a }: Edit, { field: b }: Edit): boolean {
+  const contains = (outer: string, inner: string): boolean =>
+    inner.startsWith(outer) && /^(?:$|[.[])/.test(inner.slice(outer.length));
+  return contains(a, b) || contains(b, a);
+}
+
 /** Names the object and the field, such as `Service openbao-ui spec.type`. */
 export function placeOf({ object, field }: Edit): string {
   return `${object.kind} ${nameOf(object)} ${field}`.trim();

@@ -6,7 +6,7 @@ import { record } from "../../openbao/openBaoStatus";
 import { contentOf } from "../record/manifestDrift";
 import { exactPatch } from "../values/originalValues";
 import { afterApply, type ApplyMethod } from "./afterApply";
-import { editsBetween, isSetByHand, type Edit } from "./edit";
+import { editsBetween, isSetByHand, overlaps, type Edit } from "./edit";
 
 /** Matches the field managers that apply the chart. */
 const APPLIERS = /helm|^argocd-(?:application-)?controller$/i;
@@ -36,9 +36,7 @@ export async function objectEdits(
     const isRejected = answer === "refused" && (status !== 403 || / denied /.test(words));
     return isRejected ? withRejection(edits, words, wanted) : edits;
   }
-  return editsBetween(live, contentOf(stored)).filter(({ field }) =>
-    suspected.some((one) => field.startsWith(one.field) || one.field.startsWith(field)),
-  );
+  return editsBetween(live, contentOf(stored)).filter((edit) => suspected.some((one) => overlaps(one, edit)));
 }
 
 /** Marks the edits beside the field that the API server names, or all of them if it names none of those. */

@@ -3,8 +3,8 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { contentOf } from "../record/manifestDrift";
 import type { ReleaseName } from "../release";
-import { nodeIdPatch } from "../values/raftObjects";
-import { CONFIG_FIELD, editsBetween, isSetByHand, wholeObject, type Edit } from "./edit";
+import { nodeIdPatch, raftForm } from "../values/raftObjects";
+import { CONFIG_FIELD, editsBetween, isSetByHand, overlaps, wholeObject, type Edit } from "./edit";
 import { liveObject } from "./liveObject";
 import { record } from "../../openbao/openBaoStatus";
 import { merged } from "../values/mergeValues";
@@ -41,23 +41,32 @@ function isOnlyEdited(before: KubeObject, now: KubeObject, release: string): boo
   return changesOf(before, now, release).every(({ field }) => byHand.some((one) => one.field === field));
 }
 
+/** Returns the fields that have neither their value from before, nor the one that the chart gives them on Raft. */
 function changesOf(before: KubeObject, now: KubeObject, release: string): Edit[] {
-  return editsBetween(withoutNodeId(before), contentOf(withoutNodeId(now))).filter(
-    (edit) => !isExpected(edit, release),
+  const changesFrom = (object: KubeObject): Edit[] =>
+    editsBetween(withoutNodeId(object), contentOf(withoutNodeId(now)));
+  const changed = changesFrom(before);
+  return changesFrom(raftForm(before, release)).filter(
+    (edit) => changed.some((one) => overlaps(one, edit)) && !isSetByValues(edit) && !isRecordOfTool(edit),
   );
 }
 
+/** The chart puts the node id between the other variables, which matters if they are compared by their position. */
 function withoutNodeId(object: KubeObject): KubeObject {
   return object.kind === "StatefulSet" ? merged(record(object), nodeIdPatch(record(object), false)) : object;
 }
 
-function isExpected(edit: Edit, release: string): boolean {
-  const { field, live, wanted } = edit;
-  // Deployment tools and controllers write revisions and states into labels and annotations.
-  if (/^(?:spec\.template\.)?metadata\./.test(field)) return !isSetByHand(edit);
+/** Returns true for the fields that the migration's own Helm values set, besides the chart's mode. */
+function isSetByValues(edit: Edit): boolean {
+  const { field, wanted } = edit;
   if (field === "spec.publishNotReadyAddresses") return wanted !== true;
+  // The chart computes the budget from the number of replicas.
   if (field === "spec.maxUnavailable") return !isSetByHand(edit);
   // The config for Raft is derived from the live one, so it has every edit.
-  if (field === CONFIG_FIELD) return true;
-  return live === release && wanted === `${release}-active`;
+  return field === CONFIG_FIELD;
+}
+
+/** Deployment tools and controllers write revisions, checksums and states into labels and annotations. */
+function isRecordOfTool(edit: Edit): boolean {
+  return /^(?:spec\.template\.)?metadata\./.test(edit.field) && !isSetByHand(edit);
 }

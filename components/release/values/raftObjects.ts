@@ -3,7 +3,7 @@
 // render them.
 import type { V1Service, V1StatefulSet } from "@kubernetes/client-node";
 import type { PlannedWrite } from "../../cluster/dryRun";
-import { at, nameOf } from "../../cluster/fields";
+import { at, isMap, nameOf } from "../../cluster/fields";
 import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
@@ -104,10 +104,37 @@ export async function derivedWrites(kube: KubeReader, source: RaftSource): Promi
       object: { apiVersion: "v1", kind: "ConfigMap", metadata: { name: `${name}-config` } },
       patch: { data: { "extraconfig-from-values.hcl": text } },
     },
-    ...(ui ? [{ object: ui, patch: { spec: { selector: { [ACTIVE_LABEL]: "true" } } } }] : []),
-    { object: { ...set, apiVersion: "apps/v1", kind: "StatefulSet" }, patch: nodeIdPatch(set, true) },
-    ...routes.flatMap((object) => (object === undefined ? [] : [{ object, patch: toActive(object, name) }])),
+    ...[ui, { ...set, apiVersion: "apps/v1", kind: "StatefulSet" }, ...routes].flatMap((object) =>
+      object ? [{ object, patch: raftPatch(object, name) }] : [],
+    ),
   ];
+}
+
+/**
+ * Returns the merge patch for an object's form on Raft, without the server's config and the number of replicas. On Raft,
+ * the server has a node id, and whatever led to the server leads to the active one. Helm values such as `activeService`
+ * can switch the latter off, so an object may also stay as it is. test/contract/chartModes.test.ts checks this against the chart.
+ */
+export function raftPatch(object: KubeObject, release: string): Record<string, unknown> {
+  const active = { [ACTIVE_LABEL]: "true" };
+  switch (object.kind) {
+    case "StatefulSet":
+      return nameOf(object) === release ? nodeIdPatch(record(object), true) : {};
+    case "Service":
+      return nameOf(object) === `${release}-ui` ? { spec: { selector: active } } : {};
+    case "ServiceMonitor":
+      return { spec: { selector: { matchLabels: { ...active, "openbao-internal": null } } } };
+    case "ConfigMap":
+      return nameOf(object) === `${release}-snapshot` ? { data: toActive(at(object, "data"), release) } : {};
+    default:
+      return /^Ingress$|Route$|^BackendTLSPolicy$/.test(object.kind ?? "")
+        ? { spec: toActive(at(object, "spec") ?? {}, release) }
+        : {};
+  }
+}
+
+export function raftForm(object: KubeObject, release: string): KubeObject {
+  return merged(record(object), raftPatch(object, release));
 }
 
 /** Leaves out the creation of each object that exists. A quota would count such an object twice. */
@@ -193,10 +220,20 @@ async function findByName<T extends KubeObject>(
   return undefined;
 }
 
-function toActive(route: KubeObject, service: string): object {
-  const renamed = (key: string, value: unknown): unknown =>
-    key === "name" && value === service ? `${service}-active` : value;
-  return { spec: JSON.parse(JSON.stringify(at(route, "spec") ?? {}), renamed) as unknown };
+/** Points each reference to the main Service, by its name or by a URL, at the Service of the active server. */
+function toActive(value: unknown, service: string, key = ""): unknown {
+  if (Array.isArray(value)) return value.map((item) => toActive(item, service));
+  if (isMap(value)) {
+    // A Gateway may have the same name as the Service.
+    const entries = Object.entries(value).map(([inner, one]) => [
+      inner,
+      inner === "parentRefs" ? one : toActive(one, service, inner),
+    ]);
+    return Object.fromEntries(entries);
+  }
+  if (typeof value !== "string") return value;
+  if (key === "name" && value === service) return `${service}-active`;
+  return key === "BAO_ADDR" ? value.replace(`://${service}.`, `://${service}-active.`) : value;
 }
 
 function roleService({ metadata, spec }: V1Service, role: "active" | "standby"): V1Service & KubeObject {
