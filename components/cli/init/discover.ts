@@ -1,15 +1,11 @@
 // Detects the settings of an OpenBao server for the `init` command. It only reads the cluster, and keeps no
 // value of any Secret.
-import type { V1StatefulSet } from "@kubernetes/client-node";
-import { posix } from "node:path";
-import { listAt, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
-import { serverContainer } from "../../cluster/serverContainer";
 import { configSchema, type MigrationConfig } from "../../config/configSchema";
 import type { Delivery } from "../../config/deliveryConfig";
-import { tlsSchema, type TlsConfig } from "../../config/platformConfig";
+import type { TlsConfig } from "../../config/platformConfig";
 import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
 import { serverNameAmong } from "../../gate/diagnosis/silentServer";
 import type { ClusterAccess } from "../../gate/read/clusterState";
@@ -32,13 +28,12 @@ import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
 import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
+import { caCandidates } from "./caCandidates";
 import { findExternalSecrets } from "./findExternalSecrets";
 import { findMigration, type FoundMigration } from "./findMigration";
 import { readNamespaceUid } from "../../access/provenTarget";
 
 const READ_MS = 10_000;
-
-type Ca = Pick<TlsConfig, "caSecret" | "caKey" | "caFile">;
 
 export interface Discovered extends FoundServer {
   readonly context: string;
@@ -100,9 +95,11 @@ export async function discover(
     read(() => readNamespaceUid(kube, namespace)),
   ]);
   const configuredStorage = await read(() => sourceStorage(serverConfig).type);
-  const hasTls = await read(() => listenerTls(serverConfig).enabled);
+  const listener = await read(() => listenerTls(serverConfig));
+  const hasTls = listener?.enabled === true;
+  const cas = hasTls ? caCandidates(statefulSet, secrets, listener) : [];
   const detected = {
-    tls: hasTls === true ? guessCa(statefulSet, secrets) : undefined,
+    tls: cas[0],
     delivery: deliveryFacts && likelyDelivery(deliveryFacts),
     raftConfig: configuredStorage === "raft" ? serverConfig : undefined,
   };
@@ -114,7 +111,10 @@ export async function discover(
     ...{ stage: "network", context, namespace, release, delivery: delivery ?? "external", tls: ca },
     ...(hasKeys ? { keySecret: { name: keySecret?.name } } : { unseal: "people" }),
   });
-  const { tls, seal, autoUnseal, diagnosis } = await diagnoseServer(config, connect);
+  // Stored settings name the CA that the migration has verified. Derived ones only repeat the guess.
+  const isCaStored = migration?.settings.tls !== undefined && migration.whyDerived === undefined;
+  const otherCas = isCaStored ? [] : cas.slice(1);
+  const { tls, seal, autoUnseal, diagnosis } = await diagnoseWithAnyCa(config, otherCas, connect);
   // If the server answers, its storage type is used, because the server config may select a storage other
   // than the one that contains the data. The diagnosis reports such a mismatch.
   const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
@@ -133,7 +133,7 @@ export async function discover(
       !deliveryFacts.tool && { helmNamespace: deliveryFacts.helmNamespace }),
     ...(argoCd && { argoCd }),
     ...(storage && { storage }),
-    ...((hasTls === true || tls) && { tls: tls ?? {} }),
+    ...((hasTls || tls) && { tls: tls ?? {} }),
     ...(seal && { seal }),
     ...(autoUnseal && { autoUnseal }),
     ...(keySecret && { keySecret }),
@@ -162,7 +162,26 @@ function keySecretOf(
   };
 }
 
-type Examined = Pick<Discovered, "tls" | "seal" | "autoUnseal" | "diagnosis">;
+interface Examined extends Pick<Discovered, "tls" | "seal" | "autoUnseal" | "diagnosis"> {
+  /** True if the configured CA cannot be read, or has not signed the server's certificate. */
+  readonly isWrongCa: boolean;
+}
+
+/** Diagnoses the server with the first CA that fits its certificate, or with the configured one if none fits. */
+async function diagnoseWithAnyCa(
+  config: MigrationConfig,
+  otherCas: readonly TlsConfig[],
+  connect: Connect,
+): Promise<Examined> {
+  const first = await diagnoseServer(config, connect);
+  if (!first.isWrongCa) return first;
+  const { caFile: _ofWrongCa, ...kept } = config.tls ?? {};
+  for (const ca of otherCas) {
+    const other = await diagnoseServer({ ...config, tls: { ...kept, ...ca } }, connect);
+    if (!other.isWrongCa) return other;
+  }
+  return first;
+}
 
 /**
  * Diagnoses the server. If the server's certificate does not include the pod's name, this function picks a
@@ -183,44 +202,13 @@ async function diagnoseServer(requested: MigrationConfig, connect: Connect): Pro
     if (tls !== undefined && serverName !== undefined)
       return diagnoseServer({ ...requested, tls: { ...tls, serverName } }, connect);
   }
+  const failure = answer?.known === false ? answer.requestFailure?.kind : undefined;
   const autoUnseal = valueOr(facts.nextPod, undefined)?.autoUnseal;
   return {
     ...(tls && { tls }),
     ...(answer?.known === true && { seal: answer.value.seal }),
     ...(autoUnseal !== undefined && { autoUnseal }),
     diagnosis: diagnose(facts, config),
+    isWrongCa: failure === "ca-unreadable" || failure === "certificate-untrusted",
   };
-}
-
-/**
- * Guesses where the listener's CA is: in a Secret that the server mounts, under a key whose name looks like a
- * CA's. Secrets that also contain a private key are preferred.
- */
-function guessCa(statefulSet: KubeObject, secrets: readonly SecretNames[]): Ca | undefined {
-  const mounted = listAt(statefulSet, "spec", "template", "spec", "volumes").map((one) =>
-    textAt(one, "secret", "secretName"),
-  );
-  const hasKey = ({ keys }: SecretNames) => Number(keys.some((key) => key.endsWith(".key")));
-  const isCa = (key: string) => /(?:^|[-_.])ca(?:[-_.]|$)/.test(key) && !key.includes("key");
-  return secrets
-    .filter(({ name }) => mounted.includes(name))
-    .sort((a, b) => hasKey(b) - hasKey(a))
-    .flatMap(({ name, keys }) => keys.filter(isCa).map((caKey) => ({ caSecret: name, caKey })))
-    .map((ca) => ({ ...ca, ...findCaFile(statefulSet, ca) }))[0];
-}
-
-/**
- * Finds the path of the CA file in the pod, which the followers need to join. The path is only derived if the
- * server mounts the whole Secret.
- */
-function findCaFile(statefulSet: KubeObject, { caSecret, caKey }: Ca): Pick<Ca, "caFile"> {
-  const pod = (statefulSet as V1StatefulSet).spec?.template.spec;
-  const volume = pod?.volumes?.find(
-    ({ secret }) => secret?.secretName === caSecret && secret.items === undefined,
-  );
-  const mount = serverContainer(pod?.containers)?.volumeMounts?.find(
-    ({ name, subPath, subPathExpr }) => name === volume?.name && !subPath && !subPathExpr,
-  );
-  const caFile = mount && posix.join(mount.mountPath, caKey);
-  return caFile !== undefined && tlsSchema.shape.caFile.safeParse(caFile).success ? { caFile } : {};
 }

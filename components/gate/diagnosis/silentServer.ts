@@ -1,5 +1,6 @@
 // Diagnoses a server that is running but gives no usable answer. It may still serve its clients, so no
 // finding here claims that it is down, and no remedy restarts it.
+import { posix } from "node:path";
 import { clean } from "../../text/text";
 import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
@@ -41,7 +42,10 @@ export function silentServer(
   const { caSecret = "", caKey = "", serverName = `${pod}.${config.release}-internal` } = config.tls ?? {};
   switch (withListener(requestFailure, facts, config)) {
     case "listener-has-tls":
-      return finding(`${pod} listens with TLS, but the stack's config has no tls settings`, caRemedy(facts));
+      return finding(
+        `${pod} listens with TLS, but the stack's config has no tls settings`,
+        caRemedy(facts, config),
+      );
     case "listener-has-no-tls":
       return finding(`${pod} listens without TLS, but the stack's config has tls settings`, [
         "Remove the settings:",
@@ -50,7 +54,7 @@ export function silentServer(
     case "ca-unreadable":
       return finding(
         `no CA certificate can be read from key ${caKey} of Secret ${caSecret}`,
-        caRemedy(facts),
+        caRemedy(facts, config),
         [why],
       );
     case "certificate-untrusted":
@@ -58,7 +62,7 @@ export function silentServer(
         `the certificate of ${pod} is not signed by the CA in key ${caKey} of Secret ${caSecret}`,
         [
           "If the certificate was renewed, the server may still present the old one: it reads its files only at a start or on SIGHUP.",
-          ...caRemedy(facts),
+          ...caRemedy(facts, config),
         ],
       );
     case "certificate-expired":
@@ -135,21 +139,31 @@ function waitLonger(pod: string, config: MigrationConfig): RemedyPart[] {
 }
 
 /**
- * Returns the remedy that configures the CA. It suggests the Secret with the listener's certificate, because
- * that Secret usually contains the CA too.
+ * Returns the remedy that configures the CA. It suggests the Secret with the listener's certificate, which contains
+ * either the CA too, or the chain of a public CA. A key that the config names already is not suggested again.
  */
-function caRemedy({ statefulSet, nextPod }: StatusFacts): RemedyPart[] {
+function caRemedy({ statefulSet, nextPod }: StatusFacts, { tls }: MigrationConfig): RemedyPart[] {
   const certFile = valueOr(nextPod, undefined)?.certFile ?? "";
   const mounts = valueOr(statefulSet, undefined)?.mounts ?? [];
-  const secret = mounts.find(({ kind, path }) => kind === "secret" && certFile.startsWith(`${path}/`))?.name;
+  const mount = mounts.find(({ kind, path }) => kind === "secret" && certFile.startsWith(`${path}/`));
   const ask =
     "Config keys tls.caSecret and tls.caKey have to name the Secret, and its key, with the CA that signed the server's certificate.";
-  return secret === undefined
-    ? [ask]
-    : [
-        `${ask} The certificate itself is in Secret ${clean(secret)}. If that Secret has the CA in key ca.crt, run:`,
-        setConfig({ "tls.caSecret": secret, "tls.caKey": "ca.crt" }),
-      ];
+  if (mount === undefined) return [ask];
+  const offer = (text: string, key: string): RemedyPart[] =>
+    tls?.caSecret === mount.name && tls.caKey === key
+      ? []
+      : [
+          text,
+          setConfig({ "tls.caSecret": mount.name, "tls.caKey": key, "tls.caFile": `${mount.path}/${key}` }),
+        ];
+  return [
+    `${ask} The certificate itself is in Secret ${clean(mount.name)}.`,
+    ...offer("If that Secret has the CA in key ca.crt, run:", "ca.crt"),
+    ...offer(
+      "If a public CA has issued the certificate, its own file contains the issuer, too. Then run:",
+      posix.basename(certFile),
+    ),
+  ];
 }
 
 /**

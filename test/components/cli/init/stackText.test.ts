@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { discover } from "../../../../components/cli/init/discover";
 import { stackText, type Answers } from "../../../../components/cli/init/stackText";
 import { stackFile, stackValues } from "../../../../components/cli/stackFile";
@@ -163,6 +164,43 @@ describe("the config that init writes", () => {
       fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
       assert.equal((await configFor(fixture)).tls?.caFile, caFile);
     }
+  });
+
+  describe("for a listener whose certificate is from a public CA", () => {
+    const CHAIN = { caSecret: "public", caKey: "tls.crt", caFile: "/public/tls.crt" };
+
+    /** @param secrets the keys of each mounted Secret. Only CHAIN verifies the server. */
+    async function foundWith(secrets: Record<string, string[]>, keyFile = "/public/tls.key") {
+      const fixture = helmFixture();
+      const names = Object.keys(secrets);
+      for (const name of names) withSecret(fixture, name, ...secrets[name]!);
+      const volumes = names.map((name) => ({ name, secret: { secretName: name } }));
+      const containers = [
+        { name: "openbao", volumeMounts: names.map((name) => ({ name, mountPath: `/${name}` })) },
+      ];
+      fixture.patch(STATEFUL_SET, { spec: { template: { spec: { volumes, containers } } } });
+      const text = `listener "tcp" {\n tls_cert_file = "/public/tls.crt"\n tls_key_file = "${keyFile}"\n}\nstorage "file" {\n path = "/d"\n}\n`;
+      fixture.kube.put(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } });
+      const untrusted = Object.assign(new Error("untrusted"), { code: "UNABLE_TO_GET_ISSUER_CERT_LOCALLY" });
+      return discover(fixture.kube, "eu", { namespace: "openbao", release: "openbao" }, ({ tls }, read) => {
+        fixture.servers["openbao-0"]!.failure = isDeepStrictEqual(tls, CHAIN) ? undefined : untrusted;
+        return read(fixture.access);
+      });
+    }
+
+    for (const [what, secrets] of Object.entries<Record<string, string[]>>({
+      "no other key": { public: ["tls.crt", "tls.key"] },
+      "a useless ca.crt beside it": { public: ["ca.crt", "tls.crt", "tls.key"] },
+      "the CA of something else": { public: ["tls.crt", "tls.key"], directory: ["ca.crt"] },
+    }))
+      it(`has the chain in the certificate's file, if the server mounts ${what}`, async () => {
+        const { tls, seal } = await foundWith(secrets);
+        assert.deepEqual([tls, seal?.sealed], [CHAIN, false]);
+      });
+
+    it("never has a file that contains the private key, too", async () => {
+      assert.deepEqual((await foundWith({ public: ["tls.crt"] }, "/public/tls.crt")).tls, {});
+    });
   });
 
   for (const context of [

@@ -4,6 +4,7 @@ import { readStatus } from "../../../../components/cli/statusCommand";
 import { commandLine } from "../../../../components/config/commands";
 import { commandsOf } from "../../../../components/config/remedy";
 import { diagnosePod } from "../../../../components/gate/diagnosis/podDiagnosis";
+import { NoCaCertificate } from "../../../../components/openbao/podTrust";
 import { NoAnswer } from "../../../../components/openbao/openBaoClient";
 import { FENCE_TEXT } from "../../../../components/jobs/stepJobs";
 import { evaluate } from "../../../../components/gate/evaluate";
@@ -74,6 +75,26 @@ const CASES: readonly Case[] = [
     says: /does not contain the name openbao-0.openbao-internal\n.*bao.example.org, openbao.openbao.svc/,
     commands: [
       "pulumi config set --stack prod --plaintext --path openbao-migration:tls.serverName openbao.openbao.svc",
+    ],
+  },
+  {
+    title: "a certificate from a public CA, whose Secret has no ca.crt",
+    plant() {
+      const fixture = silent(source(), new NoCaCertificate("no certificate"));
+      const text =
+        'listener "tcp" {\n tls_cert_file = "/tls/tls.crt"\n}\nstorage "file" {\n path = "/d"\n}\n';
+      const volumes = [{ name: "tls", secret: { secretName: "public" } }];
+      const containers = [{ name: "openbao", volumeMounts: [{ name: "tls", mountPath: "/tls" }] }];
+      return fixture
+        .patch(STATEFUL_SET, { spec: { template: { spec: { volumes, containers } } } })
+        .patch(`${NS}/configmaps/openbao-config`, { data: { "extraconfig-from-values.hcl": text } });
+    },
+    config: { tls: { caSecret: "public" } },
+    state: "unknown",
+    served: null,
+    says: /no CA certificate can be read from key ca\.crt/,
+    commands: [
+      "pulumi config set-all --stack prod --path --plaintext openbao-migration:tls.caSecret=public --plaintext openbao-migration:tls.caKey=tls.crt --plaintext openbao-migration:tls.caFile=/tls/tls.crt",
     ],
   },
   {
