@@ -8,6 +8,7 @@ import { rollbackSchema } from "../../config/rollbackMode";
 import { isDone, isEndOf, isOfStage, phaseOf } from "../../run/phase";
 import { currentRollbackMode, isRolledBack } from "../../run/rollbackState";
 import { settingsSchema, type Settings } from "../../run/storedSettings";
+import { concessionsOf, type Concession } from "./consent";
 import type { Discovered } from "./discover";
 import type { FoundMigration } from "./findMigration";
 import {
@@ -19,23 +20,6 @@ import {
   valuesFileEntry,
   type Answers,
 } from "./stackText";
-import { listAt } from "../../cluster/fields";
-
-/** Anybody who may write ConfigMaps can have changed the stored settings, so these apply only with the user's consent. */
-export const CONSEQUENCES: Readonly<Record<string, string>> = {
-  jobImage: "that image gets the server's data, the key and the token",
-  waivers: "the checks that they name do not stop a run",
-  inventory: "differences in the content that it names do not stop a run",
-  reseed: "it decides what runs to fill the new store, and what may be lost",
-  talos: "talosctl changes these nodes with your credentials",
-  externalSecrets: "it names objects to refresh in other namespaces",
-};
-
-export function needsConsent(key: string, value: unknown): boolean {
-  const isOnlyStricter =
-    key === "inventory" && ["volatile", "accepted"].every((list) => listAt(value, list).length === 0);
-  return key in CONSEQUENCES && !isOnlyStricter;
-}
 
 /** Returns the text of Pulumi.STACK.yaml. */
 export function adoptedStackText(
@@ -53,25 +37,23 @@ export function adoptedStackText(
   );
   const backup = missingBackups(migration, files);
   const rollback = endingRollback(migration);
+  const withheld = answers.trustsSettings === true ? [] : concessionsOf(migration.settings);
+  const adopted = (...args: Parameters<typeof entry>): string[] => entryWithout(withheld, ...args);
   return [
     ...serverEntries(found, stage ?? "network"),
     ...accessEntries(found, answers),
     ...changedSettings(migration)
       .filter(([key]) => !RENDERED_APART.includes(key))
-      .flatMap(([key, value]) =>
-        needsConsent(key, value) && answers.trustsSettings !== true
-          ? entry(`Uncomment this only if you trust it: ${CONSEQUENCES[key]}.`, key, value, false)
-          : entry("Adopted from the migration.", key, value),
-      ),
+      .flatMap(([key, value]) => adopted("Adopted from the migration.", key, value)),
     ...(snapshot === undefined
       ? []
-      : entry("The Raft snapshot on this machine.", "snapshot", { file: files.snapshot, ...snapshot })),
+      : adopted("The Raft snapshot on this machine.", "snapshot", { file: files.snapshot, ...snapshot })),
     ...(Object.keys(backup).length === 0
       ? []
       : entry(`The backups that have not been saved yet (${docsPath("backups.md")}).`, "backup", backup)),
     ...(git === undefined
       ? valuesFileEntry(found, files)
-      : entry(
+      : adopted(
           "Before stage land, uncomment this key, and name your checkout.",
           "git",
           { checkout: "FOLDER", ...git },
@@ -82,6 +64,25 @@ export function adoptedStackText(
       : entry("The last steps of this rollback have not run yet.", "rollback", rollback)),
     "",
   ].join("\n");
+}
+
+/** Renders a setting like `entry`, but writes the part that lacks the user's consent as a comment. */
+function entryWithout(
+  withheld: readonly Concession[],
+  ...[comment, key, value, isSet = true]: Parameters<typeof entry>
+): string[] {
+  const concession = withheld.find((one) => one.key === key);
+  if (concession === undefined) return entry(comment, key, value, isSet);
+  const { field, consequence } = concession;
+  const warning = `Uncomment this only if you trust it: ${consequence}.`;
+  if (field === undefined) return entry(warning, key, value, false);
+  const { [field]: own, ...rest } = value as Record<string, unknown>;
+  const indent = isSet ? "    " : "  #   ";
+  return [
+    ...entry(comment, key, rest, isSet),
+    `${indent}# ${warning}`,
+    `${indent}# ${field}: ${JSON.stringify(own)}`,
+  ];
 }
 
 /** The settings that `adoptedStackText` combines with what it knows about this machine and the cluster. */

@@ -15,7 +15,8 @@ import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../.
 import { prose } from "../../text/prose";
 import { isDeadLocalProcess } from "../../cluster/lease";
 import { phaseOf, type PhaseName } from "../../run/phase";
-import { changedSettings, CONSEQUENCES, needsConsent } from "./adoptedStack";
+import { changedSettings } from "./adoptedStack";
+import { concessionsOf } from "./consent";
 import type { FoundMigration } from "./findMigration";
 import { at, isMap } from "../../cluster/fields";
 import { settingsSchema } from "../../run/storedSettings";
@@ -45,9 +46,12 @@ export function adoptionLines(migration: FoundMigration, isTrusted: boolean = fa
   const changed = changedSettings(migration)
     .filter(([key]) => key !== "unseal")
     .flatMap(([key, value]) => settingLines(key, value, at(UNREMARKABLE, key)));
-  const risky = changedSettings(migration).filter(([key, value]) => needsConsent(key, value));
+  const risky = concessionsOf(settings);
   const notes = [
-    ...risky.map(([key]) => `CHECK ${key}: ${CONSEQUENCES[key]}.`),
+    ...risky.map(
+      ({ key, field, consequence }) =>
+        `CHECK ${field === undefined ? key : `${key}.${field}`}: ${consequence}.`,
+    ),
     risky.length > 0 &&
       !isTrusted &&
       "Anybody who may write ConfigMaps can have changed the settings marked CHECK, so they are only comments in the config file. Uncomment those that you trust.",

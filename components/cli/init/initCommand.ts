@@ -66,7 +66,7 @@ const USAGE = `npm run init -- [options]
   --save-passphrase  generates the stack's passphrase, and saves it in a file
                      that Git ignores, so that no command asks for it
   --trust-settings   also adopts those stored settings of a migration that
-                     choose an image, waive a check or reach other namespaces
+                     give up a protection, such as waivers, or choose an image
   --stack NAME       the name of the Pulumi stack; default: prod`;
 
 const TEXT = { type: "string" } as const;

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
+import { parse } from "yaml";
 import { adoptedStackText } from "../../../../components/cli/init/adoptedStack";
 import { adoptionLines, nextLines } from "../../../../components/cli/init/adoptionText";
 import { discover } from "../../../../components/cli/init/discover";
@@ -88,6 +89,48 @@ describe("init with a migration that has begun", () => {
     assert.deepEqual(settingsSchema.parse(careful), settingsSchema.parse({}));
     assert.match(careful.text, /# openbao-migration:jobImage: theirs:1/);
     assert.deepEqual(settingsSchema.parse(await adopt(stopped(), first, true)), settingsSchema.parse(first));
+  });
+
+  for (const first of [
+    { discardEdits: ["edit-0a1b2c3d"] },
+    { keepCache: true },
+    { standbyReads: true },
+    { keepServices: true },
+    { trial: { containers: ["uploader"] } },
+    { rehearsal: { maxAgeHours: 8760 } },
+  ])
+    it(`adopts ${JSON.stringify(first)} only with the user's consent`, async () => {
+      const careful = await adopt(stopped(), first);
+      assert.deepEqual(settingsSchema.parse(careful), settingsSchema.parse({}));
+      assert.match(careful.text, /Uncomment this only if you trust it/);
+      const settings = settingsSchema.parse(first);
+      assert.match(
+        adoptionLines({ history: [], settings }).join("\n"),
+        RegExp(`^CHECK ${Object.keys(first)[0]}`, "m"),
+      );
+      assert.deepEqual(settingsSchema.parse(await adopt(stopped(), first, true)), settings);
+    });
+
+  it("withholds only the field that needs consent, and uncommenting its key does not give that consent", async () => {
+    const { snapshot, text } = await adopt(stopped(), {
+      carry: "restore",
+      snapshot: { file: "a.snap", from: "file", maxAgeHours: 900 },
+      git: { checkout: ".", helmRelease: "a.yaml", push: true },
+    });
+    assert.deepEqual(snapshot, { file: "raft.snap", from: "file", maxAgeHours: 24 });
+    const uncommented = (lines: string) =>
+      parse(lines.replace(/^ {2}# (?=openbao-migration:git| )/gm, "  ")).config;
+    assert.equal(uncommented(text)["openbao-migration:git"].push, undefined);
+    const trusted = uncommented(text.replace(/# (?=push|maxAge)/g, ""));
+    assert.deepEqual(
+      [trusted["openbao-migration:git"].push, trusted["openbao-migration:snapshot"].maxAgeHours],
+      [true, 900],
+    );
+  });
+
+  it("asks for no consent to a setting that is stricter than its default", async () => {
+    const first = { inventory: { strict: true }, rehearsal: { maxAgeHours: 2 } };
+    assert.deepEqual(settingsSchema.parse(await adopt(stopped(), first)), settingsSchema.parse(first));
   });
 
   it("never adopts the name of another server's HelmRelease", async () => {
