@@ -38,8 +38,12 @@ export function talosEdit(source: string, { file, nodeSubnets }: TalosEditOption
  * config has none.
  */
 const TALOS_KEYS = ["kind", "machine", "cluster", "version", "debug", "persist"];
+/**
+ * talosctl takes an empty file for a JSON patch, and rejects any JSON patch once the machine config has a second document,
+ * such as the firewall rule.
+ */
 const NEW_FILE =
-  'Commit a new, empty file, name it in "openbao-migration:git.talosPatch", and give it to Talos as one more patch';
+  'Commit a new file with the one line "machine: {}", name it in "openbao-migration:git.talosPatch", and give it to Talos after all other patches';
 
 /**
  * Returns the problem and its remedy if this document shows that a firewall rule must not be added to the

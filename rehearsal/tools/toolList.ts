@@ -215,6 +215,12 @@ const argoCdParts: readonly ToolPart[] = [
   condaOnly("redis-server", "8.8.0", "redis-server"),
 ];
 
+/** The programs of a platform that contract tests run on the files and manifests that this program writes. */
+const platformParts: readonly ToolPart[] = [
+  condaOnly("talosctl", "1.12.6", "talosctl"),
+  condaOnly("kyverno-cli", "1.17.1", "kyverno"),
+];
+
 const debianParts: readonly ToolPart[] = [
   { ...debian("etcd-server", ["etcd"]), fit: between("3.4.0", "3.7"), versionArgs: ["--version"] },
   {
@@ -258,6 +264,7 @@ export const toolList: readonly ToolPart[] = [
   ...goParts,
   ...fluxParts,
   ...argoCdParts,
+  ...platformParts,
   sopsPart,
   gpgPart,
   {
@@ -322,7 +329,7 @@ function fluxController(name: string, version: string): ToolPart {
   };
 }
 
-/** Describes a tool that comes only from conda-forge. If it cannot be downloaded, a stand-in replaces it. */
+/** Describes a tool that comes only from conda-forge. If it cannot be downloaded, its callers do without it. */
 function condaOnly(name: string, version: string, binary: string): ToolPart {
   return {
     name,

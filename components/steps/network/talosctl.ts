@@ -7,6 +7,8 @@ import { clean } from "../../text/text";
 
 const TIMEOUT_MS = 60_000;
 const MAX_BYTES = 8 << 20;
+/** The lines that talosctl prints before an error. It reports a patch as done even if the node has rejected it. */
+const NOTICE = /^(?:WARNING: |patched \S+ at the node )/;
 
 /**
  * The error for a talosctl call that failed or returned unusable output. The output is never shown, because a
@@ -103,6 +105,13 @@ function describeFailure(error: unknown): string {
   const { code, killed, stderr } = error as { code?: unknown; killed?: boolean; stderr?: string };
   if (code === "ENOENT") return "no talosctl on PATH; install it, or leave talos.nodes empty";
   if (killed === true) return `no answer within ${TIMEOUT_MS / 1000} s`;
-  // Show only the first line, because talosctl quotes the rejected machine config below it.
-  return `${clean((stderr ?? "").trim().split("\n")[0] ?? "", 300) || "no reason given"} (exit ${String(code)})`;
+  return `${clean(reasonIn(stderr ?? ""), 300) || "no reason given"} (exit ${String(code)})`;
+}
+
+/** Returns only the first error, because talosctl may quote the rejected machine config below it. */
+function reasonIn(stderr: string): string {
+  const [first = "", next = ""] = stderr
+    .split("\n")
+    .filter((line) => line.trim() !== "" && !NOTICE.test(line));
+  return first.replace(/\d+ errors? occurred:$/, () => /^\s+\* (.*)/.exec(next)?.[1] ?? "").trim();
 }

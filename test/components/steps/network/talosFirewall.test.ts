@@ -88,6 +88,18 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     assert.deepEqual(talosctl.patched(), []);
   });
 
+  it("shows the node's reason, and not the lines that talosctl prints before it", async () => {
+    const refuses = [
+      "WARNING: a: server version 1.11.5 is older than client version 1.12.6",
+      "patched MachineConfigs.config.talos.dev/v1alpha1 at the node a",
+      "rpc error: code = InvalidArgument desc = 1 error occurred:",
+      "\t* invalid subnet",
+    ].join("\n");
+    const message = await refusal(fixture({ a: { ...CLOSED, refuses } }));
+    assert.match(message, /on node a: rpc error: code = InvalidArgument desc = invalid subnet \(exit 1\)/);
+    assert.doesNotMatch(message, /canary/);
+  });
+
   it("refuses when a node does not answer", async () => {
     const context = fixture({ a: CLOSED });
     const input = { ...context.input, talos: { nodeSubnets: SUBNETS, nodes: ["a", "gone"] } };
