@@ -1,3 +1,4 @@
+import { matchesWildcard } from "../cluster/kyvernoWildcard";
 import { refusal } from "../run/landRefusal";
 import { substituted } from "./releaseDocument";
 import { documentIndex, plain, valueAt, yamlFile } from "./yamlFile";
@@ -126,7 +127,7 @@ function pathToRemove(
   if (lists.length === 0 || !matchesServer(item, options)) return undefined;
   const pattern = lists
     .flatMap(({ at, list, word }) => list.map((one, place) => ({ at: [...at, place], one, word })))
-    .find(({ one, word }) => one !== word && matches(one, word));
+    .find(({ one, word }) => one !== word && matchesWildcard(one, word));
   if (pattern !== undefined)
     throw refuse(
       pattern.at,
@@ -165,18 +166,10 @@ function matchesServer(item: unknown, options: ReplicaFloorOptions): boolean {
     (key) => valueAt(resources, [key]) !== undefined,
   );
   if (resources === undefined || labelled || !matchesStatefulSets(resources)) return false;
-  return nameLists(item, options).every(({ list, word }) => list.some((one) => matches(one, word)));
+  return nameLists(item, options).every(({ list, word }) => list.some((one) => matchesWildcard(one, word)));
 }
 
 function matchesStatefulSets(resources: unknown): boolean {
   const kinds = valueAt(resources, ["kinds"]);
   return !Array.isArray(kinds) || kinds.some((kind) => /(^|\/)(StatefulSet|\*)$/.test(String(kind)));
-}
-
-/** Matches text against a Kyverno wildcard pattern, in which `*` is any text and `?` is one character. */
-function matches(pattern: string, word: string): boolean {
-  const parts = [...pattern].map((one) =>
-    one === "*" ? ".*" : one === "?" ? "." : one.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"),
-  );
-  return new RegExp(`^${parts.join("")}$`).test(word);
 }

@@ -38,8 +38,9 @@ describe("advice that changes Helm values", () => {
   });
 
   it("prints values only in places that have an entry in PRINTED", () => {
+    // Neither the spec of an object nor a list can be Helm values.
     const prints =
-      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec)/g;
+      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[)/g;
     const places = filesIn("components", ".ts")
       .filter(([file]) => file !== "components/gate/checks/shared/valuesRemedy.ts")
       .flatMap(([file, text]) => (text.match(prints) ?? []).map(() => file));

@@ -13,13 +13,10 @@ const UPGRADE_WHILE_PAUSED = {
 
 export const PAUSED_SPEC = { suspend: true, upgrade: UPGRADE_WHILE_PAUSED };
 
-/**
- * The remedy for when an admission policy enforces Flux's remediation. It says "each policy", because one
- * policy may add a label that makes another policy apply to the HelmRelease.
- */
+/** The remedy for when an admission policy enforces Flux's remediation, and its name is not known. */
 export const EXEMPT_RELEASE =
-  "Until stage land has ended, exempt the HelmRelease from each policy that sets or requires spec.upgrade.remediation " +
-  "(in Kyverno: exclude in the rule, or a PolicyException).";
+  "Until stage land has ended, exempt the HelmRelease from each policy that sets spec.upgrade.remediation, and from each " +
+  "that requires it (in Kyverno: exclude in the rule, or a PolicyException). A policy of the first kind hides one of the second.";
 
 /**
  * Returns the annotation that makes Flux reconcile an object now. Any new value triggers a reconciliation.

@@ -6,7 +6,8 @@ import { waive } from "../../waivers";
 import { helmReleaseOf } from "../../../release/release";
 import { withFlux } from "../../checks/shared/withDelivery";
 import { judgeDryRuns } from "../../checks/cluster/admissionChecks";
-import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
+import { valueOr } from "../../read/observed";
+import { exemptionRemedy } from "./pausePolicies";
 
 /**
  * Checks for other tools that write the HelmRelease fields that this program changes. Most of these tools are
@@ -86,10 +87,13 @@ export const fieldChecks: readonly Check[] = [
         views.length === 0 ? notApplicable("there is no HelmRelease") : pass("admitted", expected),
       );
     }),
-    remedy: [
-      EXEMPT_RELEASE,
-      "If the finding names another rule, such as one against spec.suspend, exempt the HelmRelease from that rule.",
-    ],
+    remedy: (config, _now, state) => {
+      const dryRuns = state === undefined ? [] : valueOr(state.admission, []);
+      return exemptionRemedy(
+        dryRuns.flatMap(({ policies = [] }) => policies),
+        helmReleaseOf(config),
+      );
+    },
   },
 ];
 

@@ -20,6 +20,8 @@ import {
 import { notKnown, valueOr, type Observed } from "../observed";
 import { podNeeds, type Needs } from "../../../cluster/quota";
 import type { PodView } from "../../../cluster/readWorkload";
+import { helmReleaseOf } from "../../../release/release";
+import { readPausePolicies, type PausePolicy } from "../../deliveries/flux/pausePolicies";
 import type { Reader } from "../reader";
 
 /**
@@ -35,6 +37,8 @@ export interface AdmissionView {
   readonly words: string;
   /** How much quota the object uses. Present only for a pod. */
   readonly needs?: Needs;
+  /** The policies that may be the cause. Present only for a pause that is refused. */
+  readonly policies?: readonly PausePolicy[];
 }
 
 interface Raw {
@@ -121,5 +125,6 @@ async function pauseDryRun(kube: KubeReader, config: MigrationConfig): Promise<A
   if (tried.status === 404) return undefined;
   const leftOn = tried.stored && write.faultOf(tried.stored);
   const answer = leftOn !== undefined ? "refused" : tried.answer === "exists" ? "admitted" : tried.answer;
-  return { use: "pause", what: tried.what, answer, words: leftOn ?? tried.words };
+  const causes = answer === "refused" && { policies: await readPausePolicies(kube, helmReleaseOf(config)) };
+  return { use: "pause", what: tried.what, answer, words: leftOn ?? tried.words, ...causes };
 }

@@ -1,0 +1,7 @@
+/** Matches text against a Kyverno wildcard pattern, in which `*` is any text and `?` is one character. */
+export function matchesWildcard(pattern: string, word: string): boolean {
+  const parts = [...pattern].map((one) =>
+    one === "*" ? ".*" : one === "?" ? "." : one.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"),
+  );
+  return new RegExp(`^${parts.join("")}$`).test(word);
+}

@@ -1,0 +1,153 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse, stringify } from "yaml";
+import { replicaFloorEdit } from "../../components/checkout/replicaFloorEdit";
+import { at, listAt, nameOf } from "../../components/cluster/fields";
+import { KubeError } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
+import { resourceOf } from "../../components/cluster/paths";
+import { partsOf, type Remedy } from "../../components/config/remedy";
+import { resolveRemedy } from "../../components/gate/checks/check";
+import { fieldChecks } from "../../components/gate/deliveries/flux/fieldChecks";
+import { readClusterState } from "../../components/gate/read/clusterState";
+import { PAUSED_SPEC } from "../../components/release/flux/fluxPause";
+import { platformObjects, PLATFORM_TREE, REPLICA_FLOOR_FILE } from "../../rehearsal/source/platformFiles";
+import { configOf, RELEASE, standaloneFixture } from "../support/fixtures/gateFixture";
+import { describeWith } from "./condaTool";
+import { applyPolicies, objectsIn, policiesOf } from "./kyverno/kyvernoCli";
+import { ownWorkloads, serverPods, serverSet } from "./kyverno/ourPods";
+
+/* Our pods, our edit of the replica floor and our remedy for a blocked pause, with the real Kyverno CLI on files. */
+
+const title = (object: KubeObject): string => `${object.kind} ${nameOf(object)}`;
+
+describeWith("kyverno", "Kyverno contract", () => {
+  describe("our pods and Jobs (F59)", () => {
+    /** Also proves that the policy has looked at each object, and that it rejects a pod with the host's network. */
+    function assertAdmitted(policies: readonly object[], objects: readonly KubeObject[]): void {
+      const pod = objects.find(({ kind }) => kind === "Pod")!;
+      const bad = {
+        ...pod,
+        metadata: { name: "bad" },
+        spec: { ...(at(pod, "spec") as object), hostNetwork: true },
+      };
+      const { results, objections } = applyPolicies(policies, [...objects, bad]);
+      assert.deepEqual(
+        objections.filter(({ object }) => object !== "Pod bad"),
+        [],
+      );
+      assert.equal(objections.length, 1);
+      const judged = results.filter(
+        ({ policy, result }) => policy === "restricted-pods" && result === "pass",
+      );
+      assert.deepEqual(judged.map(({ object }) => object).sort(), objects.map(title).sort());
+    }
+
+    it("meet the Pod Security Standard restricted by themselves", () => {
+      assertAdmitted(policiesOf("restricted.yaml"), ownWorkloads(serverSet()));
+    });
+
+    it("are admitted where a policy fills in defaults, as are the server's pod with the copy and its test pod", () => {
+      const set = serverSet();
+      const pods = [...ownWorkloads(set).filter(({ kind }) => kind === "Pod"), ...serverPods(set)];
+      assertAdmitted([...policiesOf("podDefaults.yaml"), ...policiesOf("restricted.yaml")], pods);
+    });
+  });
+
+  it("holds the server to the replica floor after stage land, and no other workload (F69)", () => {
+    const source = readFileSync(join(PLATFORM_TREE, REPLICA_FLOOR_FILE), "utf8");
+    const floor = objectsIn(source)[0]!;
+    const server = { resources: { namespaces: ["openbao"] } };
+    const excludes = {
+      "among-others": undefined,
+      "only-entry": { any: [server] },
+      "by-name": { any: [{ resources: { names: ["openbao", "velero"] } }] },
+      "all-of": { all: [{ resources: { kinds: ["StatefulSet"] } }, server] },
+      "without-list": server,
+    };
+    const texts = Object.entries(excludes).map(([name, exclude]) => {
+      if (exclude === undefined) return source.replace("name: validate-replica-floor", `name: ${name}`);
+      const rules = [{ ...(listAt(floor, "spec", "rules")[0] as object), exclude }];
+      return stringify({ ...floor, metadata: { name }, spec: { rules } }, { aliasDuplicateObjects: false });
+    });
+    const workload = (namespace: string, name: string, replicas: number) => {
+      const set = serverSet();
+      return { ...set, metadata: { namespace, name }, spec: { ...set.spec, replicas } };
+    };
+    const violations = (policies: readonly string[], replicas: number): string[] =>
+      applyPolicies(policies.flatMap(objectsIn), [
+        workload("openbao", "openbao", replicas),
+        workload("velero", "velero", 1),
+      ])
+        .objections.map(({ policy, object, result }) => `${policy}: ${object} ${result}`)
+        .sort();
+    const edited = texts.map((text) =>
+      replicaFloorEdit(text, { file: "floor.yaml", namespace: "openbao", release: "openbao" }),
+    );
+    const before = violations(texts, 1);
+    const ofServer = Object.keys(excludes).map((name) => `${name}: StatefulSet openbao fail`);
+    assert.deepEqual(violations(edited, 1), [...before, ...ofServer].sort());
+    assert.deepEqual(violations(edited, 3), before);
+  });
+
+  describe("the remedy for a blocked pause (F54)", () => {
+    const check = fieldChecks.find(({ id }) => id === "pause-admitted")!;
+    const release = platformObjects().find(({ kind }) => kind === "HelmRelease")!;
+    const paused = { ...release, spec: { ...(at(release, "spec") as object), ...PAUSED_SPEC } };
+
+    /** Runs the check on a cluster in memory, whose dry run of the pause is answered by Kyverno. */
+    async function judged(policies: readonly KubeObject[]) {
+      const { kube, access } = standaloneFixture();
+      for (const one of policies)
+        kube.put(`/apis/${one.apiVersion}/${resourceOf(one.kind!)}/${nameOf(one)}`, { ...one });
+      const { objections, stored } = applyPolicies(policies, [paused]);
+      const denial = objections.find(({ policy }) => policy !== "report-suspended");
+      kube.answer("mergePatch", RELEASE, () => {
+        if (denial !== undefined) throw new KubeError(`${denial.policy}: ${denial.message}`, 400, "");
+        return stored(paused);
+      });
+      const config = configOf();
+      const state = await readClusterState(config, access);
+      return { ...check.judge(state, config), remedy: resolveRemedy(check, config, state.takenAt, state) };
+    }
+
+    /** Adds each printed entry to the places that the sentence before it names. */
+    function followed(remedy: Remedy, original: readonly KubeObject[]): KubeObject[] {
+      const policies = structuredClone([...original]);
+      partsOf(remedy).forEach((part, n, parts) => {
+        if (typeof part === "string" || !("snippet" in part)) return;
+        const sentence = String(parts[n - 1]);
+        const [outer = "", inner = ""] = /the list (\S+)/.exec(sentence)![1]!.split(".");
+        for (const [, rule, policyTitle] of sentence.matchAll(/of (?:rule (\S+) in )?(\w+ [-\w]+)/g)) {
+          const policy = policies.find((one) => title(one) === policyTitle);
+          const rules = listAt(policy, "spec", "rules") as { name: string }[];
+          const place = (rule === undefined ? policy : rules.find(({ name }) => name === rule)) as Record<
+            string,
+            object
+          >;
+          const entries = [...listAt(place, outer, inner), ...(parse(part.snippet.join("\n")) as object[])];
+          place[outer] = { ...place[outer], [inner]: entries };
+        }
+      });
+      return policies;
+    }
+
+    it("gets past a policy that resets the retries, and past the one behind it that requires them", async () => {
+      const policies = policiesOf("flux.yaml");
+      const first = await judged(policies);
+      assert.match(first.found, /remediation of the HelmRelease stays \{"retries":5/);
+      assert.doesNotMatch(JSON.stringify(first.remedy), /has-timeout|report-suspended/);
+      const exempting = followed(first.remedy, policies);
+      assert.equal((await judged(exempting)).verdict, "pass");
+      const other = { ...paused, metadata: { namespace: "openbao", name: "other" } };
+      assert.ok(
+        applyPolicies(exempting, [other]).objections.some(({ policy }) => policy === "reliable-releases"),
+      );
+
+      const halfway = await judged([exempting[0]!, ...policies.slice(1)]);
+      assert.match(halfway.found, /reliable-releases: .*must retry/);
+      assert.doesNotMatch(JSON.stringify(halfway.remedy), /default-retries/);
+    });
+  });
+});
