@@ -133,7 +133,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is PartiallyFailed",
-    guard: "components/gate/checks/backup/backupChecks.ts",
+    guard: "components/gate/checks/backup/veleroChecks.ts",
     find: 'if (newest.phase !== "Completed") return fail(`${newest.name} is ${newest.phase}`, expected);',
     by: "",
     test: GATE,
@@ -142,7 +142,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is Completed, and OpenBao's volume is not in it",
-    guard: "components/gate/checks/backup/backupChecks.ts",
+    guard: "components/gate/checks/backup/veleroChecks.ts",
     find: "if (!hasDataVolume && newest.snapshots.completed === 0) {",
     by: "if (newest.volumes.length < 0) {",
     test: GATE,

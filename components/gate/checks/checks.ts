@@ -34,6 +34,7 @@ import { storeChecks } from "./storage/storeChecks";
 import { successorChecks } from "./server/successorChecks";
 import { targetChecks } from "./cluster/targetChecks";
 import { tokenChecks } from "./keys/tokenChecks";
+import { veleroChecks } from "./backup/veleroChecks";
 import { versionChecks } from "./server/versionChecks";
 import { applicationChecks } from "../deliveries/argocd/applicationChecks";
 import { unsealerChecks } from "./workloads/unsealerChecks";
@@ -54,6 +55,7 @@ export const checks: readonly Check[] = [
   ...gitKeyChecks,
   ...shareChecks,
   ...backupChecks,
+  ...veleroChecks,
   ...outsideCopyChecks,
   ...storageChecks,
   ...storeChecks,
