@@ -124,7 +124,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Take a new one. For a snapshot, raise `snapshot.maxAgeHours` only if you can afford to lose everything that was written since.",
   ],
   F31: [
-    "The latest Velero backup is incomplete, or does not include OpenBao's volume.",
+    "No recent Velero backup is Completed and has the data of OpenBao's volume.",
     "Create a backup that includes OpenBao's volume, and check that its phase is Completed.",
   ],
   F32: [
@@ -608,8 +608,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Check the file that the agent created, and give its CronJob a deadline.",
   ],
   I25: [
-    "Velero only backs up volumes that a running pod mounts. A backup can be PartiallyFailed, or lack OpenBao's volume.",
-    "Create a new backup while the server is running, and check its list of volumes.",
+    "Velero only backs up volumes that a running pod mounts. A backup can be PartiallyFailed, or lack OpenBao's volume or the key Secret.",
+    "Create a new backup while the server is running, and check its lists of volumes and resources.",
   ],
   I26: [
     "Velero restores the volumes of individual Raft nodes, and the pods then crash.",

@@ -133,8 +133,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is PartiallyFailed",
-    guard: "components/gate/checks/backup/veleroChecks.ts",
-    find: 'if (newest.phase !== "Completed") return fail(`${newest.name} is ${newest.phase}`, expected);',
+    guard: "components/gate/checks/backup/judgeVeleroBackup.ts",
+    find: 'if (phase !== "Completed") return fail(`${name} is ${phase}`, expected);',
     by: "",
     test: GATE,
     red: /^gate checks velero-backup finds a backup that is PartiallyFailed/,
@@ -142,9 +142,9 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     bug: "#1996",
     says: "the newest backup is Completed, and OpenBao's volume is not in it",
-    guard: "components/gate/checks/backup/veleroChecks.ts",
-    find: "if (!hasDataVolume && newest.snapshots.completed === 0) {",
-    by: "if (newest.volumes.length < 0) {",
+    guard: "components/gate/checks/backup/judgeVeleroBackup.ts",
+    find: "if (snapshots.completed === 0) return fail(`${name} has no data of ${claim}`, expected);",
+    by: "",
     test: GATE,
     red: /^gate checks velero-backup finds a backup without OpenBao's volume/,
   },

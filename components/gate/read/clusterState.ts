@@ -205,8 +205,8 @@ export interface ClusterState extends FluxState {
    */
   readonly raftWrites: Observed<RaftWritesView>;
   readonly access: Observed<AccessView>;
-  /** Undefined when Velero is not installed. */
-  readonly velero: Observed<{ readonly newest: VeleroView | undefined } | undefined>;
+  /** The Backups that include the namespace, with the newest first. Undefined if Velero is not installed. */
+  readonly velero: Observed<readonly VeleroView[] | undefined>;
   /** Copies of the key Secret in the Git checkout. Undefined if the config names no checkout. */
   readonly keyCopies: Observed<readonly KeyCopy[] | undefined>;
   /** The state of the encrypted copy of the keys in Git. Undefined if the config asks for no such copy. */

@@ -3,6 +3,7 @@ import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { textAt, nameOf } from "../../cluster/fields";
 import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
+import type { KeySecretView } from "../../openbao/keys/keySecretView";
 import { readPgpKeys } from "../../openbao/keys/pgpKeys";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { readSeal } from "../../steps/harden/wantedSeal";
@@ -37,13 +38,14 @@ interface Raw {
   readonly releaseObject: Promise<Observed<Release | undefined>>;
   readonly secretObject: Promise<Observed<KeySecretObject | undefined>>;
   readonly configMap: Promise<Observed<KubeObject | undefined>>;
+  readonly parts: { readonly keySecret: Promise<Observed<KeySecretView>> };
 }
 
 /**
  * Starts reading the server's surroundings: the other tools that write to the cluster, the user's
  * permissions, and the Git checkout.
  */
-export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap }: Raw) {
+export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap, parts }: Raw) {
   const helmMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const storage = releaseObject.then((seen) => valueOr(seen, undefined)?.helmRecord?.namespace);
   return {
@@ -79,7 +81,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       Promise.resolve(wantedSealView(reader.config)),
     ),
     keyCopies: secretObject.then((secret) => (secret.known ? readCopies(reader, secret.value) : secret)),
-    velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config.namespace)),
+    velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config, parts.keySecret)),
   };
 }
 

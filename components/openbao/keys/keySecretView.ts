@@ -61,6 +61,9 @@ export interface KeySecretView {
    */
   readonly managers: readonly string[];
   readonly owner?: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  /** RFC 3339. */
+  readonly createdAt?: string;
   /** The kind and name of the Secret's first owner reference, such as "SealedSecret openbao-unseal". */
   readonly ownedBy?: string;
   /** Set if the config key `keyFile` names a file, which then has the unseal key instead of the Secret. */
@@ -88,6 +91,7 @@ export function keySecretView(
     : undefined;
   const initOutput = initOutputIn(secret);
   const managers = at(object, "metadata", "managedFields");
+  const labels = labelsAt(object, "metadata", "labels");
   const [reference] = listAt(object, "metadata", "ownerReferences");
   return {
     present: object !== undefined,
@@ -105,7 +109,9 @@ export function keySecretView(
     managers: Array.isArray(managers)
       ? [...new Set(managers.slice(0, 100).map((one: unknown) => textAt(one, "manager") ?? "?"))].sort()
       : [],
-    owner: labelsAt(object, "metadata", "labels")["kustomize.toolkit.fluxcd.io/name"],
+    owner: labels["kustomize.toolkit.fluxcd.io/name"],
+    labels,
+    createdAt: textAt(object, "metadata", "creationTimestamp"),
     ...(reference !== undefined && { ownedBy: `${textAt(reference, "kind")} ${textAt(reference, "name")}` }),
     ...(keyFile !== undefined && { keyFile: keyFileView(keyFile) }),
   };

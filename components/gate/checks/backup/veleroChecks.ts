@@ -1,14 +1,18 @@
 import { kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
+import type { KeySecretView } from "../../../openbao/keys/keySecretView";
 import { amount } from "../../../text/text";
 import { hasLeftOldStore } from "../../derived/progress";
+import type { VeleroView } from "../../read/backup/readVelero";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
 import { waive } from "../../waivers";
-import { fail, judgeObserved, notApplicable, pass, unclear, type Check } from "../check";
-import { judgeAge } from "./judgeAge";
+import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check";
+import { expectedBackup, judgeVeleroBackup } from "./judgeVeleroBackup";
 
-/** Maximum age of a Velero backup. Two days allow a daily backup to miss one run. */
-const VELERO_HOURS = 48;
+/** A finding describes only the newest backups, because a schedule may have made hundreds. */
+const SHOWN_BACKUPS = 2;
 
 /** Checks that Velero, if it is installed, could restore the server. */
 export const veleroChecks: readonly Check[] = [
@@ -46,59 +50,71 @@ export const veleroChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe:
-      "the newest Velero Backup of the namespace: its phase, its age, and the volumes that it contains. A volume counts if there is a pod volume backup, a data upload or a VolumeSnapshot for it, or if there are as many snapshots as bound PersistentVolumeClaims",
-    judge: (state, config) => {
-      const { release } = config;
-      const expected = `a Completed Velero backup, at most ${VELERO_HOURS} hours old, with the volume data of ${release}-0`;
-      if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
-      // A user with permissions in only one namespace cannot list Backups. Check velero-readable reports
-      // that.
-      if (!state.velero.known) return notApplicable("Velero's Backups could not be listed");
-      if (state.velero.value === undefined) return notApplicable("Velero is not installed");
-      const { newest } = state.velero.value;
-      if (newest === undefined) return fail("no Velero backup includes this namespace", expected);
-      if (newest.phase !== "Completed") return fail(`${newest.name} is ${newest.phase}`, expected);
-      if (newest.lostLocation !== undefined)
-        return fail(`${newest.name} is stored at ${newest.lostLocation}, which is Unavailable`, expected, [
-          "Repair that BackupStorageLocation, or take a backup to one that is Available.",
-          ...waiveVelero(config, state.takenAt),
-        ]);
-      const hasDataVolume = newest.volumes.some((one) =>
-        [`${release}-0/data`, `data-${release}-0`].includes(one),
-      );
-      if (!hasDataVolume && newest.snapshots.completed === 0) {
-        return fail(
-          `${newest.name} contains ${newest.volumes.join(", ") || "no volume"} of this namespace`,
-          expected,
-        );
-      }
-      const age = judgeAge(state, newest.completedAt, VELERO_HOURS, newest.name, expected);
-      if (hasDataVolume || age.verdict === "fail") return age;
-      const { attempted, completed, errors, claims, own = [], narrowed } = newest.snapshots;
-      const found = `${newest.name} contains ${completed} of ${amount(attempted, "volume snapshot")}`;
-      if (completed < attempted || errors > 0) return fail(`${found}, ${amount(errors, "error")}`, expected);
-      // If there are as many volume snapshots as bound PersistentVolumeClaims, and the Backup's spec excludes
-      // nothing, then one of the snapshots is of the server's data volume.
-      const taken = own.includes(`data-${release}-0`);
-      if (claims !== undefined && taken && completed >= claims && narrowed.length === 0)
-        return pass(`${found}, one for each of ${amount(claims, "bound claim")}`, expected);
-      const counted =
-        claims === undefined ? "claims that could not be counted" : amount(claims, "bound claim");
-      const exclusions = narrowed.length === 0 ? "" : `, and its spec has ${narrowed.join(", ")}`;
-      return unclear(
-        `${found} for ${counted}${exclusions}, so the volume of ${release}-0 may be missing`,
-        expected,
-      );
+      "each Velero Backup of the namespace: its phase, its age, and whether it has the data of the present claim data-<release>-0. That takes a PodVolumeBackup or DataUpload with the claim's UID and a snapshotID, or a ready VolumeSnapshot. Without those, there must be a snapshot for each bound claim, and no reason for Velero to skip this one",
+    judge: (state, config) =>
+      judgeBackups(state, (backups) => {
+        const judgements = backups.map((backup) => judgeVeleroBackup(backup, state, config));
+        const accepted = judgements.find(({ verdict }) => verdict === "pass");
+        if (accepted !== undefined) return accepted;
+        const [newest] = judgements;
+        if (newest === undefined)
+          return fail("no Velero backup includes this namespace", expectedBackup(config));
+        const older = judgements.length - SHOWN_BACKUPS;
+        const found = [
+          ...judgements.slice(0, SHOWN_BACKUPS).map((one) => one.found),
+          ...(older > 0 ? [`${amount(older, "older backup")} cannot be accepted either`] : []),
+        ].join("; ");
+        const advice = typeof newest.remedy === "string" ? newest.remedy : undefined;
+        return { ...newest, found, remedy: backupRemedy(config, state.takenAt, advice) };
+      }),
+    remedy: (config, now) => backupRemedy(config, now),
+  },
+  {
+    id: "velero-key-secret",
+    stage: "cutover",
+    hazard: {
+      ids: ["I25"],
+      loss: "a server that you restore from that backup stays sealed, unless you have its keys in another place",
     },
-    remedy: (config, now) => [
-      `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings.`,
-      ...waiveVelero(config, now),
-    ],
+    severity: "warn",
+    waivable: true,
+    observe:
+      "the resource filters and label selectors of the Backups that check velero-backup accepts, and the labels and age of the key Secret",
+    judge: (state, config) =>
+      judgeBackups(state, (backups) => {
+        const secret = `the Secret ${config.keySecret.name}`;
+        const expected = `a Velero backup that has both the data and ${secret}`;
+        if (!hasUnsealKey(valueOr(state.keySecret, undefined)))
+          return notApplicable("no unseal key was found in a Secret");
+        const accepted = backups.filter((one) => judgeVeleroBackup(one, state, config).verdict === "pass");
+        const backup = accepted.find((one) => one.keySecretExclusions.length === 0) ?? accepted[0];
+        if (backup === undefined) return notApplicable("check velero-backup accepts no backup");
+        const { name, keySecretExclusions } = backup;
+        return keySecretExclusions.length === 0
+          ? pass(`the spec of ${name} includes ${secret}`, expected)
+          : fail(`${name} lacks ${secret}, because ${keySecretExclusions.join(", and ")}`, expected);
+      }),
+    remedy: ({ keySecret }) =>
+      `Make sure that you have the keys of the Secret ${keySecret.name} outside this cluster. Or take a new Velero backup that includes this Secret, but then anyone who can read the backup can also unseal its data.`,
   },
 ];
 
-function waiveVelero(config: MigrationConfig, now: string): RemedyPart[] {
+function judgeBackups(state: ClusterState, judge: (backups: readonly VeleroView[]) => Judgement): Judgement {
+  if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
+  // A user with permissions in only one namespace cannot list Backups. Check velero-readable reports that.
+  if (!state.velero.known) return notApplicable("Velero's Backups could not be listed");
+  const backups = state.velero.value;
+  return backups === undefined ? notApplicable("Velero is not installed") : judge(backups);
+}
+
+function hasUnsealKey(secret: KeySecretView | undefined): boolean {
+  return Object.values(secret?.unsealKeys ?? {}).some(({ present }) => present);
+}
+
+function backupRemedy(config: MigrationConfig, now: string, advice?: string): RemedyPart[] {
   return [
+    advice ??
+      `Take a Velero backup of the namespace ${config.namespace} with its volumes while the server runs, and read its warnings.`,
     "If you have another backup of the volume, waive this check:",
     waive("velero-backup", "The volume has another backup", config, now),
   ];

@@ -160,7 +160,7 @@ export const storeChecks: readonly Check[] = [
           [
             ...names.map((name) => `${name} accesses the files of volume data-${release}-0`),
             ...valueOr(state.backupTools, []),
-            ...describeVeleroAccess(state, release),
+            ...describeVeleroAccess(state),
           ],
           "none",
           expected,
@@ -187,12 +187,12 @@ function willStopServer(state: ClusterState): boolean {
 }
 
 /** Describes the file system backup and the hooks of the newest Velero Backup, which need no annotation. */
-function describeVeleroAccess({ velero, statefulSet }: ClusterState, release: string): string[] {
-  const backup = valueOr(velero, undefined)?.newest;
+function describeVeleroAccess({ velero, statefulSet }: ClusterState): string[] {
+  const backup = valueOr(velero, undefined)?.[0];
   if (backup === undefined) return [];
   const labels = valueOr(statefulSet, undefined)?.podLabels ?? {};
   return [
-    ...(backup.volumes.includes(`${release}-0/data`) ? ["copies the data volume"] : []),
+    ...(backup.copies.some(({ kind }) => kind === "PodVolumeBackup") ? ["copies the data volume"] : []),
     ...(backup.hookSelectors.some((one) => selectorMatchesLabels(one, labels))
       ? ["runs a command in the server's pod"]
       : []),

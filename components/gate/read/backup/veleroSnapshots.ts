@@ -1,129 +1,136 @@
+// Finds out whether a Velero Backup has a volume snapshot of the server's data volume. Velero 1.18 deletes its
+// VolumeSnapshots when the backup ends, and native snapshots never have an object, so often only a count is left.
 import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import {
-  at,
-  booleanAt,
-  labelsAt,
-  listAt,
-  nameOf,
-  numberAt,
-  textAt,
-  textsAt,
-  timeOf,
-} from "../../../cluster/fields";
+import { at, booleanAt, labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
+import { exclusionsOf, includesNamespace } from "./veleroFilters";
+import { existedAtStart, groupByBackup, isCopyOf, type ObjectsOf } from "./veleroObjects";
 
-/**
- * The counts of one backup's volume snapshots, both Velero-native and CSI. Velero may have deleted the
- * snapshot objects since the backup.
- */
+/** The volume snapshots of one Backup, both Velero-native and CSI. */
 export interface SnapshotsView {
   readonly attempted: number;
   readonly completed: number;
   readonly errors: number;
-  /** The fields of the backup's spec that may have excluded a volume. */
-  readonly narrowed: readonly string[];
-  /**
-   * The number of bound PersistentVolumeClaims that the backup includes. Undefined if the claims could not be
-   * listed.
-   */
-  readonly claims?: number;
-  /** The names of the backup's PersistentVolumeClaims that are in OpenBao's namespace. */
-  readonly own?: readonly string[];
+  /** True if a ready VolumeSnapshot or VolumeSnapshotContent has the name of the data volume's claim. */
+  readonly namesClaim: boolean;
+  /** The number of claims of which Velero should have taken a snapshot. Undefined if they could not be listed. */
+  readonly claims: number | undefined;
+  /** The reasons, other than the claim's exclusion, why Velero may have taken no snapshot of the data volume. */
+  readonly doubts: readonly string[];
+}
+
+/** The server's first pod and the claim of its data volume. Each is undefined if it does not exist. */
+export interface BackedUpServer {
+  readonly namespace: string;
+  readonly pod: unknown;
+  readonly claim: unknown;
 }
 
 const SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1";
+/** Kubernetes cuts a `generateName` to this length before it appends five random characters. */
+const MAX_NAME_PREFIX = 58;
+/** The types of PersistentVolume that have no snapshots. */
+const PLAIN_VOLUMES = ["local", "hostPath", "nfs"];
 
 /**
- * Returns true if the backup includes `namespace`. An empty list of included namespaces, or "*", means all
- * namespaces.
+ * Reads what is needed to describe the snapshots of these Backups, and returns the function that describes them.
+ * @param copiesOf returns a Backup's PodVolumeBackups, which Velero makes in place of snapshots
  */
-export function includesNamespace(backup: unknown, namespace: string): boolean {
-  const included = textsAt(backup, "spec", "includedNamespaces");
-  const all = at(backup, "spec", "includedNamespaces") === undefined || included.length === 0;
-  return (
-    (all || included.includes("*") || included.includes(namespace)) &&
-    !textsAt(backup, "spec", "excludedNamespaces").includes(namespace)
-  );
-}
-
-export function startOf(backup: unknown): string {
-  return textAt(backup, "status", "startTimestamp") ?? textAt(backup, "metadata", "creationTimestamp") ?? "";
-}
-
-export async function snapshotsView(
+export async function readSnapshots(
   kube: KubeReader,
-  backup: unknown,
-  namespace: string,
-): Promise<SnapshotsView> {
-  const status = (key: string) => numberAt(backup, "status", key) ?? 0;
-  const base = {
-    attempted: status("volumeSnapshotsAttempted") + status("csiVolumeSnapshotsAttempted"),
-    completed: status("volumeSnapshotsCompleted") + status("csiVolumeSnapshotsCompleted"),
-    errors: status("errors"),
-    narrowed: backupFilters(backup),
-  };
-  if (base.completed === 0) return base;
-  const included = textsAt(backup, "spec", "includedNamespaces");
-  const alone = included.length === 1 && included[0] === namespace;
-  const path = alone
-    ? `/api/v1/namespaces/${namespace}/persistentvolumeclaims`
-    : "/api/v1/persistentvolumeclaims";
-  // If the user may not list the PersistentVolumeClaims, only their count stays unknown.
-  const claims = await kube.list<KubeObject>(path).catch(() => undefined);
-  if (claims === undefined) return base;
-  const started = timeOf(startOf(backup)) ?? 0;
-  const taken = claims.filter(
-    (claim) =>
-      textAt(claim, "status", "phase") === "Bound" &&
-      includesNamespace(backup, textAt(claim, "metadata", "namespace") ?? namespace) &&
-      (timeOf(textAt(claim, "metadata", "creationTimestamp")) ?? 0) <= started,
+  backups: readonly unknown[],
+  server: BackedUpServer,
+  copiesOf: ObjectsOf,
+): Promise<(backup: unknown) => SnapshotsView> {
+  const { namespace, claim } = server;
+  const isCounted = backups.some((backup) => countOf(backup, "Completed") > 0);
+  const volumeName = textAt(claim, "spec", "volumeName") ?? "";
+  // What the user may not read only leaves the snapshots unproven.
+  const find = (path: string): Promise<KubeObject | undefined> =>
+    kube.find<KubeObject>(path).catch(() => undefined);
+  const listClaims = async (path: string): Promise<KubeObject[] | undefined> =>
+    isCounted ? kube.list<KubeObject>(`${path}/persistentvolumeclaims`).catch(() => undefined) : undefined;
+  const [objects, contents, ownClaims, allClaims, volume] = await Promise.all([
+    find(`${SNAPSHOTS}/namespaces/${namespace}/volumesnapshots`),
+    find(`${SNAPSHOTS}/volumesnapshotcontents`),
+    listClaims(`/api/v1/namespaces/${namespace}`),
+    listClaims("/api/v1"),
+    isCounted && volumeName !== ""
+      ? find(`/api/v1/persistentvolumes/${encodeURIComponent(volumeName)}`)
+      : undefined,
+  ]);
+  const namedOf = groupByBackup(
+    [...itemsOf("volumesnapshots", objects), ...itemsOf("volumesnapshotcontents", contents)].filter(
+      (one) => booleanAt(one, "status", "readyToUse") === true && namesClaim(one, server),
+    ),
   );
-  const own = taken.filter((claim) => (textAt(claim, "metadata", "namespace") ?? namespace) === namespace);
-  return { ...base, claims: taken.length, own: own.map(nameOf) };
+  return (backup) => {
+    const spec = at(backup, "spec");
+    const completed = countOf(backup, "Completed");
+    const isAlone = JSON.stringify(at(spec, "includedNamespaces")) === JSON.stringify([namespace]);
+    const claims = completed === 0 ? [] : isAlone ? ownClaims : allClaims;
+    const copies = copiesOf(backup);
+    return {
+      attempted: countOf(backup, "Attempted"),
+      completed,
+      errors: numberAt(backup, "status", "errors") ?? 0,
+      namesClaim: namedOf(backup).length > 0,
+      claims: claims?.filter(
+        (one) => isIncluded(one, backup, namespace) && !copies.some((copy) => isCopyOf(copy, one)),
+      ).length,
+      doubts: doubtsAbout(spec, server.pod, volume),
+    };
+  };
+}
+
+function countOf(backup: unknown, state: "Attempted" | "Completed"): number {
+  const count = (kind: string): number => numberAt(backup, "status", `${kind}${state}`) ?? 0;
+  return count("volumeSnapshots") + count("csiVolumeSnapshots");
+}
+
+function namesClaim(snapshot: unknown, { namespace, claim }: BackedUpServer): boolean {
+  const reference = at(snapshot, "spec", "volumeSnapshotRef");
+  if (reference === undefined)
+    return textAt(snapshot, "spec", "source", "persistentVolumeClaimName") === nameOf(claim);
+  // A VolumeSnapshotContent only has the name of its VolumeSnapshot, which Velero derives from the claim's.
+  return (
+    textAt(reference, "namespace") === namespace &&
+    textAt(reference, "name")?.slice(0, -5) === `velero-${nameOf(claim)}-`.slice(0, MAX_NAME_PREFIX)
+  );
+}
+
+function isIncluded(claim: unknown, backup: unknown, defaultNamespace: string): boolean {
+  const spec = at(backup, "spec");
+  return (
+    textAt(claim, "status", "phase") === "Bound" &&
+    existedAtStart(claim, backup) &&
+    includesNamespace(spec, textAt(claim, "metadata", "namespace") ?? defaultNamespace) &&
+    exclusionsOf(spec, "persistentvolumeclaims", labelsAt(claim, "metadata", "labels"), "").length === 0
+  );
 }
 
 /**
- * Returns the PersistentVolumeClaims in `namespace` that have a ready snapshot in this backup. It checks the
- * VolumeSnapshots, and also the VolumeSnapshotContents, which outlive them.
+ * A count also includes the snapshots of claims that have been deleted since. So it proves something only if
+ * Velero had no reason to skip the data volume.
  */
-export async function snapshotClaims(kube: KubeReader, backup: string, namespace: string): Promise<string[]> {
-  const list = (path: string) => kube.find<KubeObject>(path).catch(() => undefined);
-  const [objects, contents] = await Promise.all([
-    list(`${SNAPSHOTS}/namespaces/${namespace}/volumesnapshots`),
-    list(`${SNAPSHOTS}/volumesnapshotcontents`),
-  ]);
-  const ready = (path: string, answer: KubeObject | undefined) =>
-    itemsOf<KubeObject>(path, answer).filter(
-      (one) =>
-        labelsAt(one, "metadata", "labels")["velero.io/backup-name"] === backup &&
-        booleanAt(one, "status", "readyToUse") === true,
-    );
+function doubtsAbout(spec: unknown, pod: unknown, volume: unknown): string[] {
+  const listsData = (annotation: string): boolean =>
+    (textAt(pod, "metadata", "annotations", `backup.velero.io/${annotation}`) ?? "")
+      .split(",")
+      .includes("data");
+  const isCopiedAsFiles =
+    booleanAt(spec, "defaultVolumesToFsBackup") === true
+      ? !listsData("backup-volumes-excludes")
+      : listsData("backup-volumes");
+  const name = "the data volume's PersistentVolume";
   return [
-    ...ready("volumesnapshots", objects).map(
-      (one) => textAt(one, "spec", "source", "persistentVolumeClaimName") ?? nameOf(one),
+    ...exclusionsOf(spec, "persistentvolumes", labelsAt(volume, "metadata", "labels"), name),
+    ...PLAIN_VOLUMES.filter((type) => at(volume, "spec", type) !== undefined).map(
+      (type) => `${name} is of type ${type}, which has no snapshots`,
     ),
-    // Velero names a snapshot velero-CLAIM-xxxxx, where CLAIM is the name of the PersistentVolumeClaim.
-    ...ready("volumesnapshotcontents", contents)
-      .filter((one) => textAt(one, "spec", "volumeSnapshotRef", "namespace") === namespace)
-      .map((one) => textAt(one, "spec", "volumeSnapshotRef", "name") ?? "")
-      .flatMap((name) => /^velero-(.+)-[a-z0-9]{5}$/.exec(name)?.[1] ?? []),
-  ];
-}
-
-function backupFilters(backup: unknown): string[] {
-  const kinds = /^(?:\*|persistentvolumeclaims?|persistentvolumes?|pvcs?|pvs?)$/i;
-  const included = textsAt(backup, "spec", "includedResources");
-  const has = (key: string) => {
-    const value = at(backup, "spec", key);
-    return value !== undefined && value !== null;
-  };
-  return [
-    ...(included.length > 0 && !included.some((one) => kinds.test(one)) ? ["includedResources"] : []),
-    ...(textsAt(backup, "spec", "excludedResources").some((one) => kinds.test(one))
-      ? ["excludedResources"]
-      : []),
-    ...(has("labelSelector") ? ["labelSelector"] : []),
-    ...(listAt(backup, "spec", "orLabelSelectors").length > 0 ? ["orLabelSelectors"] : []),
-    ...(has("resourcePolicy") ? ["resourcePolicy"] : []),
+    ...(isCopiedAsFiles ? ["the data volume is set up for a file system backup, which is missing"] : []),
+    ...(textAt(spec, "resourcePolicy", "name") === undefined
+      ? []
+      : ["its spec.resourcePolicy may skip the data volume"]),
   ];
 }

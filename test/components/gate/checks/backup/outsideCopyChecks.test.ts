@@ -36,7 +36,7 @@ describe("the warning that no backup outlives the volume (hazard F38)", () => {
   for (const [verdict, title, values, state] of [
     ["fail", "with neither a file nor Velero", {}, {}],
     ["pass", "with a file", { backup: { file: "a.tar.gz" } }, {}],
-    ["pass", "with Velero", {}, { velero: known({ newest: undefined }) }],
+    ["pass", "with Velero", {}, { velero: known([]) }],
   ] as const)
     it(`${title}: ${verdict}`, async () =>
       assert.equal((await judged("backup-off-volume", values, state)).verdict, verdict));

@@ -1,90 +1,225 @@
 import assert from "node:assert/strict";
 import { gateFindings, gateRow } from "../../../../support/gateRow";
-import { backup } from "../planted/backupHazards";
-import { NS, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import { NS, SECRET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  addBackup,
+  addDataUpload,
+  addFileBackup,
+  addPodVolumeBackup,
+  DATA_CLAIM,
+  uidAt,
+  VELERO,
+  veleroFixture,
+} from "../../../../support/fixtures/veleroFixtures";
 
-const BACKUP = "/apis/velero.io/v1/namespaces/velero/backups/daily";
 const SNAPSHOTS = "/apis/snapshot.storage.k8s.io/v1";
-const WHOLE = { csiVolumeSnapshotsAttempted: 2, csiVolumeSnapshotsCompleted: 2 };
+const AUDIT_CLAIM = `${NS}/persistentvolumeclaims/audit-openbao-0`;
+const DATA_VOLUME = "/api/v1/persistentvolumes/pv-data-0";
+const EXCLUDED = { metadata: { labels: { "velero.io/exclude-from-backup": "true" } } };
+const CREATED_TODAY = { metadata: { creationTimestamp: "2026-11-24T05:00:00Z" } };
+const ONE = { csiVolumeSnapshotsAttempted: 1, csiVolumeSnapshotsCompleted: 1 };
+const TWO = { csiVolumeSnapshotsAttempted: 2, csiVolumeSnapshotsCompleted: 2 };
+const ALL_NAMESPACES = { includedNamespaces: ["*"] };
+const RUNNING = {
+  phase: "InProgress",
+  startTimestamp: "2026-11-24T08:59:00Z",
+  completionTimestamp: undefined,
+};
 
-/** A backup of the namespace by snapshots alone; its two claims are older. */
-function backedUp(status: object = WHOLE, spec: object = { includedNamespaces: ["openbao"] }): GateFixture {
-  const fixture = standaloneFixture();
-  for (const claim of ["data", "audit"])
-    fixture.patch(`${NS}/persistentvolumeclaims/${claim}-openbao-0`, {
-      metadata: { namespace: "openbao", creationTimestamp: "2026-01-01T00:00:00Z" },
-    });
-  fixture.kube.put(BACKUP, backup(status, spec));
+/** Returns the outcome and the finding of a check as one line. */
+async function judge(fixture: GateFixture, id = "velero-backup"): Promise<string> {
+  const { outcome, found } = await gateRow(fixture, id, { stage: "cutover" });
+  return `${outcome}: ${found}`;
+}
+
+function patched(fixture: GateFixture, path: string, patch: object): GateFixture {
+  fixture.patch(path, patch);
   return fixture;
 }
 
-const judge = (fixture: GateFixture) => gateRow(fixture, "velero-backup", { stage: "cutover" });
+describe("a Velero backup that copies the volume (I25)", () => {
+  for (const [kind, addCopy] of [
+    ["PodVolumeBackup", addPodVolumeBackup],
+    ["DataUpload", addDataUpload],
+  ] as const) {
+    const copied = (changes = {}): GateFixture => addCopy(addBackup(veleroFixture()), changes);
+
+    it(`is accepted with a ${kind} of the claim`, async () => {
+      assert.equal(
+        await judge(copied()),
+        `PASS: daily, 6 hours old, has a ${kind} of the claim data-openbao-0`,
+      );
+    });
+
+    it(`is refused with a ${kind} of another claim of the same name`, async () => {
+      const other = { labels: { "velero.io/pvc-uid": "another" } };
+      assert.match(await judge(copied(other)), /^FAIL: daily has the data of another claim/);
+      assert.equal(
+        await judge(patched(copied(other), DATA_CLAIM, CREATED_TODAY)),
+        "FAIL: daily began before the claim data-openbao-0 was created",
+      );
+    });
+
+    it(`is refused with a ${kind} that has no snapshotID, or belongs to another Backup`, async () => {
+      assert.match(await judge(copied({ status: { snapshotID: undefined } })), /^FAIL: .* is empty$/);
+      assert.match(
+        await judge(copied({ labels: { "velero.io/backup-uid": "x" } })),
+        /^FAIL: daily has no data/,
+      );
+    });
+  }
+
+  it("is refused if Kopia has stored a snapshot of an empty volume", async () => {
+    const fixture = addPodVolumeBackup(addBackup(veleroFixture()), { status: { progress: {} } });
+    assert.match(await judge(fixture), /^FAIL: .* is empty$/);
+  });
+
+  it("is accepted if Velero copied the claim through another pod", async () => {
+    const spec = { pod: { namespace: "openbao", name: "reader" }, volume: "store" };
+    assert.match(await judge(addPodVolumeBackup(addBackup(veleroFixture()), { spec })), /^PASS/);
+  });
+
+  it("is accepted with a namespace pattern", async () => {
+    const spec = { includedNamespaces: ["open*"] };
+    assert.match(await judge(addFileBackup(veleroFixture(), { spec })), /^PASS/);
+  });
+
+  it("is accepted with a name that Velero shortens in its label", async () => {
+    const name = "nightly-backup-of-the-secret-store-and-all-its-volumes-20261124021700";
+    const labels = {
+      "velero.io/backup-name": "nightly-backup-of-the-secret-store-and-all-its-volumes-2052dbee",
+    };
+    const fixture = addPodVolumeBackup(addBackup(veleroFixture(), { name }), { name, labels });
+    assert.match(await judge(fixture), /^PASS/);
+  });
+
+  it("is refused once it has expired", async () => {
+    const status = { expiration: "2026-11-24T08:17:00Z" };
+    assert.match(await judge(addFileBackup(veleroFixture(), { status })), /^FAIL: daily has expired/);
+  });
+
+  it("names what excludes the claim, and asks to remove it", async () => {
+    const findings = await gateFindings(patched(addBackup(veleroFixture()), DATA_CLAIM, EXCLUDED));
+    assert.match(findings, /daily has no data of the server, because the claim data-openbao-0 has the label/);
+    assert.match(findings, /Remove what excludes the claim data-openbao-0/);
+  });
+});
+
+describe("several Velero backups (F31)", () => {
+  it("pass if any of them has the data", async () => {
+    const { startTimestamp } = RUNNING;
+    for (const status of [RUNNING, { startTimestamp, phase: "Failed" }, { startTimestamp }]) {
+      const fixture = addBackup(addFileBackup(veleroFixture()), { name: "newer", status });
+      assert.match(await judge(fixture), /^PASS: daily, /);
+    }
+  });
+
+  it("fail if one is recent and the others have the data", async () => {
+    const fixture = addBackup(veleroFixture(), { name: "newer", status: RUNNING });
+    for (const day of [20, 21, 19]) {
+      const time = `2026-11-${day}T09:00:00Z`;
+      addFileBackup(fixture, {
+        name: `day-${day}`,
+        status: { startTimestamp: time, completionTimestamp: time },
+      });
+    }
+    assert.equal(
+      await judge(fixture),
+      "FAIL: newer has not finished (InProgress); day-21 is 72 hours old; 2 older backups cannot be accepted either",
+    );
+    assert.match(await gateFindings(fixture), /Wait until newer is Completed/);
+  });
+});
 
 describe("a Velero backup by volume snapshots (I25)", () => {
-  it("is whole when each bound claim has one, by CSI or Velero's own, with no waiver", async () => {
+  /** The namespace has two claims. */
+  const backedUp = (status: object = TWO, spec: object = {}): GateFixture =>
+    addBackup(veleroFixture(), { status, spec });
+
+  it("is accepted if each bound claim has one, by CSI or Velero's own", async () => {
     const native = { volumeSnapshotsAttempted: 2, volumeSnapshotsCompleted: 2 };
-    for (const status of [WHOLE, native]) {
-      const { outcome, found } = await judge(backedUp(status));
-      assert.deepEqual(
-        [outcome, found],
-        ["PASS", "daily contains 2 of 2 volume snapshots, one for each of 2 bound claims"],
+    for (const fixture of [backedUp(), backedUp(native), backedUp(TWO, ALL_NAMESPACES)])
+      assert.equal(
+        await judge(fixture),
+        "PASS: daily, 6 hours old, has 2 of 2 volume snapshots, one for each of 2 bound claims",
       );
-    }
-    assert.equal((await judge(backedUp(WHOLE, {}))).outcome, "PASS");
   });
 
-  it("is not whole when a snapshot failed (F31)", async () => {
+  it("needs none of another claim that is excluded, or copied as files", async () => {
+    assert.match(await judge(patched(backedUp(ONE), AUDIT_CLAIM, EXCLUDED)), /^PASS/);
+    const fixture = backedUp(ONE);
+    const labels = { "velero.io/pvc-uid": uidAt(fixture, AUDIT_CLAIM) };
+    assert.match(await judge(addPodVolumeBackup(fixture, { labels, spec: { volume: "audit" } })), /^PASS/);
+  });
+
+  it("is refused if a snapshot failed (F31)", async () => {
     for (const status of [
-      { ...WHOLE, csiVolumeSnapshotsAttempted: 3 },
-      { ...WHOLE, errors: 1 },
+      { ...TWO, csiVolumeSnapshotsAttempted: 3 },
+      { ...TWO, errors: 1 },
     ])
-      assert.equal((await judge(backedUp(status))).outcome, "FAIL");
+      assert.match(await judge(backedUp(status)), /^FAIL/);
   });
 
-  it("is not known where another namespace's claims share the count", async () => {
-    const fixture = backedUp(WHOLE, {});
+  it("is not proven if another namespace's claims share the count", async () => {
+    const fixture = backedUp(TWO, ALL_NAMESPACES);
     fixture.kube.put("/api/v1/namespaces/shop/persistentvolumeclaims/db", {
       metadata: { namespace: "shop", creationTimestamp: "2026-01-01T00:00:00Z" },
       status: { phase: "Bound" },
     });
-    const { outcome, found } = await judge(fixture);
-    assert.equal(outcome, "UNKNOWN");
-    assert.match(found, /for 3 bound claims, so the volume of openbao-0 may be missing$/);
+    assert.match(
+      await judge(fixture),
+      /^UNKNOWN: .* for 3 bound claims, so the claim data-openbao-0 may be missing$/,
+    );
   });
 
-  it("is not known where its spec may leave a volume out", async () => {
-    for (const more of [
+  it("is not proven if its spec may leave the volume out", async () => {
+    for (const spec of [
       { labelSelector: { matchLabels: { backup: "yes" } } },
       { resourcePolicy: { kind: "configmap", name: "skip" } },
       { includedResources: ["secrets"] },
       { excludedResources: ["persistentvolumes"] },
-    ]) {
-      const { outcome, found } = await judge(backedUp(WHOLE, { includedNamespaces: ["openbao"], ...more }));
-      assert.equal(outcome, "UNKNOWN");
-      assert.match(found, new RegExp(`its spec has ${Object.keys(more)[0]}`));
+      { excludedNamespaceScopedResources: ["pvc"] },
+      { includeClusterResources: false },
+    ])
+      assert.match(
+        await judge(backedUp(TWO, spec)),
+        new RegExp(`^UNKNOWN: .*its spec.${Object.keys(spec)[0]}`),
+      );
+  });
+
+  it("is not proven if Velero skips the volume, and another one fills the count", async () => {
+    const asFiles = { metadata: { annotations: { "backup.velero.io/backup-volumes": "home,data" } } };
+    for (const [fixture, reason] of [
+      [patched(backedUp(), DATA_CLAIM, EXCLUDED), /the claim data-openbao-0 has the label/],
+      [patched(backedUp(), DATA_VOLUME, EXCLUDED), /PersistentVolume has the label/],
+      [patched(backedUp(), DATA_VOLUME, { spec: { local: { path: "/mnt" } } }), /is of type local/],
+      [patched(backedUp(), `${NS}/pods/openbao-0`, asFiles), /file system backup/],
+      [backedUp(TWO, { defaultVolumesToFsBackup: true }), /file system backup/],
+    ] as const)
+      assert.match(await judge(fixture), new RegExp(`^UNKNOWN: .*${reason.source}`));
+  });
+
+  it("is refused if the claim was created after the backup", async () => {
+    assert.match(await judge(patched(backedUp(), DATA_CLAIM, CREATED_TODAY)), /^FAIL: daily began before/);
+  });
+
+  it("is not proven if the claims may not be listed, unless it has only this namespace", async () => {
+    for (const [spec, found] of [
+      [ALL_NAMESPACES, /^UNKNOWN: .*claims that could not be counted/],
+      [{}, /^PASS/],
+    ] as const) {
+      const fixture = backedUp(TWO, spec);
+      fixture.kube.fail("get", "/api/v1/persistentvolumeclaims", 403, "Forbidden");
+      assert.match(await judge(fixture), found);
     }
   });
 
-  it("is not known where the claim was made after the backup", async () => {
-    const fixture = backedUp();
-    const metadata = { creationTimestamp: "2026-11-24T05:00:00Z" };
-    fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, { metadata });
-    assert.equal((await judge(fixture)).outcome, "UNKNOWN");
-  });
-
-  it("is not known where the claims may not be listed", async () => {
-    const fixture = backedUp(WHOLE, {});
-    fixture.kube.fail("get", "/api/v1/persistentvolumeclaims", 403, "Forbidden");
-    assert.match((await judge(fixture)).found, /claims that could not be counted/);
-  });
-
-  it("holds the claim that a VolumeSnapshot, or the content it left, names and says is ready", async () => {
+  it("is accepted with a ready VolumeSnapshot or VolumeSnapshotContent of the present claim", async () => {
     const labels = { "velero.io/backup-name": "daily" };
-    const one = { csiVolumeSnapshotsAttempted: 1, csiVolumeSnapshotsCompleted: 1 };
-    const plant = (path: string, spec: object, readyToUse: boolean) => {
-      const fixture = backedUp(one);
+    const withObject = (path: string, spec: object, readyToUse = true): GateFixture => {
+      const fixture = backedUp(ONE);
       fixture.kube.put(`${SNAPSHOTS}/${path}`, { metadata: { labels }, spec, status: { readyToUse } });
-      return judge(fixture);
+      return fixture;
     };
     const object = { source: { persistentVolumeClaimName: "data-openbao-0" } };
     const content = { volumeSnapshotRef: { namespace: "openbao", name: "velero-data-openbao-0-x7k2p" } };
@@ -93,17 +228,17 @@ describe("a Velero backup by volume snapshots (I25)", () => {
       ["namespaces/openbao/volumesnapshots/a", object],
       ["volumesnapshotcontents/a", content],
     ] as const) {
-      assert.equal((await plant(path, spec, true)).outcome, "PASS");
-      assert.equal((await plant(path, spec, false)).outcome, "UNKNOWN");
+      assert.match(await judge(withObject(path, spec)), /^PASS/);
+      assert.match(await judge(withObject(path, spec, false)), /^UNKNOWN/);
+      assert.match(await judge(patched(withObject(path, spec), DATA_CLAIM, CREATED_TODAY)), /^FAIL/);
     }
-    assert.equal((await plant("volumesnapshotcontents/a", shop, true)).outcome, "UNKNOWN");
+    assert.match(await judge(withObject("volumesnapshotcontents/a", shop)), /^UNKNOWN/);
   });
 });
 
 describe("a Velero backup whose storage location is out of reach (F31)", () => {
-  const storedAt = (phase: string, name = "default", namespace = "velero") => {
-    const fixture = backedUp(WHOLE, { includedNamespaces: ["openbao"], storageLocation: "default" });
-    fixture.patch(BACKUP, { metadata: { namespace: "velero" } });
+  const storedAt = (phase: string, name = "default", namespace = "velero"): GateFixture => {
+    const fixture = addFileBackup(veleroFixture());
     fixture.kube.put(`/apis/velero.io/v1/namespaces/${namespace}/backupstoragelocations/${name}`, {
       metadata: { name, namespace },
       status: { phase },
@@ -112,17 +247,59 @@ describe("a Velero backup whose storage location is out of reach (F31)", () => {
   };
 
   it("restores nothing", async () => {
-    const { outcome, found } = await judge(storedAt("Unavailable"));
-    assert.deepEqual([outcome, found], ["FAIL", "daily is stored at default, which is Unavailable"]);
+    assert.equal(
+      await judge(storedAt("Unavailable")),
+      "FAIL: daily is stored at default, which is Unavailable",
+    );
     assert.match(await gateFindings(storedAt("Unavailable")), /Repair that BackupStorageLocation/);
   });
 
-  it("is none where that is another location, or it is there", async () => {
-    for (const row of [
-      judge(storedAt("Available")),
-      judge(storedAt("Unavailable", "other")),
-      judge(storedAt("Unavailable", "default", "velero-of-others")),
+  it("is accepted if that is another location, or it is available", async () => {
+    for (const fixture of [
+      storedAt("Available"),
+      storedAt("Unavailable", "other"),
+      storedAt("Unavailable", "default", "velero-of-others"),
     ])
-      assert.equal((await row).outcome, "PASS");
+      assert.match(await judge(fixture), /^PASS/);
+  });
+});
+
+describe("the key Secret in a Velero backup (I25)", () => {
+  const ID = "velero-key-secret";
+  const spec = { excludedResources: ["secrets"] };
+  const backedUp = (): GateFixture => addFileBackup(veleroFixture());
+
+  it("causes a warning if the accepted backup lacks it", async () => {
+    for (const [fixture, reason] of [
+      [
+        patched(backedUp(), `${VELERO}/backups/daily`, { spec }),
+        "its spec.excludedResources leaves out the Secret",
+      ],
+      [patched(backedUp(), SECRET, EXCLUDED), "the Secret has the label velero.io/exclude-from-backup"],
+      [patched(backedUp(), SECRET, CREATED_TODAY), "the Secret was created after the backup began"],
+    ] as const) {
+      assert.equal(
+        await judge(fixture, ID),
+        `WARN: daily lacks the Secret openbao-unseal, because ${reason}`,
+      );
+      assert.match(await judge(fixture), /^PASS/);
+    }
+  });
+
+  it("counts only in a backup that has the data", async () => {
+    const status = { startTimestamp: RUNNING.startTimestamp };
+    assert.match(
+      await judge(addFileBackup(backedUp(), { name: "newer", spec, status }), ID),
+      /^PASS: .*daily/,
+    );
+    const fixture = addBackup(addFileBackup(veleroFixture(), { spec }), { name: "newer", status });
+    assert.match(await judge(fixture, ID), /^WARN: daily/);
+  });
+
+  it("is not asked for if it has no unseal key", async () => {
+    const fixture = patched(addFileBackup(veleroFixture(), { spec }), SECRET, {
+      data: { "unseal-key": null },
+    });
+    assert.match(await judge(fixture, ID), /^NONE/);
   });
 });

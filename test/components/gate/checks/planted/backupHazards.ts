@@ -1,25 +1,14 @@
 import { BATCH, JOURNAL, journalled, journalOf } from "../../../../support/fixtures/gateFixture";
 import { soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import {
+  addBackup,
+  addFileBackup,
+  addPodVolumeBackup,
+  veleroFixture,
+} from "../../../../support/fixtures/veleroFixtures";
 import { job } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
-const VELERO = "/apis/velero.io/v1/namespaces/velero/backups";
-const PODS_OF_BACKUP = "/apis/velero.io/v1/namespaces/velero/podvolumebackups";
-/** A Velero Backup that is whole but for `status`. */
-export const backup = (status: object, spec: object = {}) => ({
-  spec,
-  status: {
-    phase: "Completed",
-    startTimestamp: "2026-11-24T02:17:00Z",
-    completionTimestamp: "2026-11-24T02:20:00Z",
-    ...status,
-  },
-});
-const podVolume = (spec: object, phase = "Completed") => ({
-  metadata: { labels: { "velero.io/backup-name": "daily" } },
-  spec: { pod: { namespace: "openbao", name: "openbao-0" }, volume: "data", ...spec },
-  status: { phase },
-});
 const snapshotJob = job({ command: ["sh", "-c", "bao operator raft snapshot save /s/a.snap"] });
 
 const team = (more: object) => ({ "LIST /v1/sys/namespaces": { key_info: { "team/": more } } });
@@ -114,52 +103,53 @@ export const backupHazards: readonly PlantedHazard[] = [
   {
     check: "velero-backup",
     title: "a backup that is PartiallyFailed (F31)",
-    plant: ({ kube }) => kube.put(`${VELERO}/daily`, backup({ phase: "PartiallyFailed" })),
+    beside: ["volume-users"],
+    plant: (fixture) => addFileBackup(fixture, { status: { phase: "PartiallyFailed" } }),
     found: /daily is PartiallyFailed/,
   },
   {
     check: "velero-backup",
     title: "a backup without OpenBao's volume: the server was down (I25)",
-    plant: ({ kube }) =>
-      kube.put(`${VELERO}/daily`, backup({})).put(`${PODS_OF_BACKUP}/x`, podVolume({ volume: "home" })),
-    found: /daily contains openbao-0\/home/,
+    plant: (fixture) =>
+      addPodVolumeBackup(addBackup(fixture), {
+        labels: { "velero.io/pvc-uid": undefined },
+        spec: { volume: "home" },
+      }),
+    found: /daily has no data of the claim data-openbao-0/,
   },
   {
     check: "velero-backup",
     title: "a volume of the backup that failed (I25)",
-    plant: ({ kube }) =>
-      kube.put(`${VELERO}/daily`, backup({})).put(`${PODS_OF_BACKUP}/x`, podVolume({}, "Failed")),
-    found: /daily contains no volume/,
+    beside: ["volume-users"],
+    plant: (fixture) => addPodVolumeBackup(addBackup(fixture), { status: { phase: "Failed" } }),
+    found: /in daily, the PodVolumeBackup of the claim data-openbao-0 is Failed/,
   },
   {
     check: "velero-backup",
     title: "a backup of last week (F30)",
     beside: ["volume-users"],
-    plant: ({ kube }) =>
-      kube
-        .put(`${VELERO}/daily`, backup({ completionTimestamp: "2026-11-17T09:00:00Z" }))
-        .put(`${PODS_OF_BACKUP}/x`, podVolume({})),
+    plant: (fixture) => addFileBackup(fixture, { status: { completionTimestamp: "2026-11-17T09:00:00Z" } }),
     found: /daily is 168 hours old/,
   },
   {
     check: "velero-backup",
     title: "backups of other namespaces only (F31)",
-    plant: ({ kube }) => kube.put(`${VELERO}/apps`, backup({}, { includedNamespaces: ["apps"] })),
+    plant: (fixture) => addBackup(fixture, { spec: { includedNamespaces: ["apps"] } }),
     found: /no Velero backup includes this namespace/,
   },
   {
     check: "velero-backup",
     title: "volume snapshots that name no claim (I25)",
-    plant: ({ kube }) =>
-      kube.put("/apis/velero.io/v1/namespaces/velero/backups/daily", {
-        status: {
-          phase: "Completed",
-          startTimestamp: "2026-11-24T02:17:00Z",
-          completionTimestamp: "2026-11-24T02:20:00Z",
-          ...{ volumeSnapshotsAttempted: 1, volumeSnapshotsCompleted: 1 },
-        },
-      }),
-    found:
-      /daily contains 1 of 1 volume snapshot for 2 bound claims, so the volume of openbao-0 may be missing/,
+    plant: (fixture) =>
+      addBackup(fixture, { status: { volumeSnapshotsAttempted: 1, volumeSnapshotsCompleted: 1 } }),
+    found: /daily has 1 of 1 volume snapshot for 2 bound claims, so the claim data-openbao-0 may be missing/,
+  },
+  {
+    check: "velero-key-secret",
+    title: "a backup that excludes Secrets (I25)",
+    fixture: veleroFixture,
+    beside: ["volume-users"],
+    plant: (fixture) => addFileBackup(fixture, { spec: { excludedResources: ["secrets"] } }),
+    found: /daily lacks the Secret openbao-unseal/,
   },
 ];

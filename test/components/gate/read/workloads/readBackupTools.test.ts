@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { KubeError } from "../../../../../components/cluster/kubeClient";
 import { NS, standaloneFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
+import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures";
 import { gateFindings, gateRow } from "../../../../support/gateRow";
 
 const POD = `${NS}/pods/openbao-0`;
 const CLAIM = `${NS}/persistentvolumeclaims/data-openbao-0`;
 const SCHEDULES = "/apis/k8up.io/v1/namespaces/openbao/schedules";
 const SOURCES = "/apis/volsync.backube/v1alpha1/namespaces/openbao/replicationsources";
-const VELERO = "/apis/velero.io/v1/namespaces/velero";
 const SCHEDULE = { [`${SCHEDULES}/nightly`]: { spec: { backup: { schedule: "@daily" } } } };
 const SNAPSHOT = ["bao", "operator", "raft", "snapshot", "save", "/tmp/raft.snap"];
 
@@ -76,15 +76,7 @@ describe("backup tools that have no pod between two backups (F89)", () => {
   });
 
   it("names Velero's file system backup without an annotation", async () => {
-    const copy = {
-      metadata: { labels: { "velero.io/backup-name": "daily" } },
-      spec: { pod: { namespace: "openbao", name: "openbao-0" }, volume: "data" },
-      status: { phase: "Completed" },
-    };
-    const found = await foundWith({
-      [`${VELERO}/backups/daily`]: {},
-      [`${VELERO}/podvolumebackups/daily-1`]: copy,
-    });
+    const { found } = await gateRow(addFileBackup(standaloneFixture()), "volume-users");
     assert.equal(found, "Velero copies the data volume (Backup daily)");
   });
 });
