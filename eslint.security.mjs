@@ -47,6 +47,8 @@ const CAPABILITIES = [
   },
   { from: "/podSocket$", names: ["openPodSocket"], files: ["steps/backup/backupFile.ts"] },
   { from: "/kubernetesLibrary$", names: ["PortForward"], files: ["cluster/podSocket.ts"] },
+  { from: "/kubernetesLibrary$", names: ["Exec"], files: ["server/hangingHook.ts"] },
+  { from: "/hangingHook$", names: ["endHangingHooks"], files: ["server/podControl.ts"] },
   {
     from: "^@kubernetes/client-node|/kubernetesExports$",
     files: ["cluster/kubernetesLibrary.ts", "cluster/kubernetesExports.ts"],

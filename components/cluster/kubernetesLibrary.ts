@@ -100,4 +100,4 @@ export class KubeConfig extends library.KubeConfig {
   }
 }
 
-export { PortForward } from "./kubernetesExports";
+export { Exec, PortForward } from "./kubernetesExports";

@@ -1,5 +1,19 @@
-// Estimates from the command of the server's postStart hook how long it sleeps.
-import { at, listAt, textsAt } from "./fields";
+// Estimates from the command of a postStart hook how long it sleeps, and whether it ends on a follower.
+import type { V1Pod } from "@kubernetes/client-node";
+import { at, textsAt } from "./fields";
+import { lastingContainers, statusOfContainer } from "./serverContainer";
+
+/** The remedy for a hook that waits until the server is unsealed. */
+export const END_THE_HOOK =
+  'A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Change the hook (server.postStart, or the script that it runs), so that it ends with "exit 0" after a few attempts, even if the server is still sealed.';
+
+/** Returns the names of the containers whose postStart hook has not begun or has not ended. */
+export function unfinishedHooks(pod: V1Pod): string[] {
+  return lastingContainers(pod.spec)
+    .filter(({ lifecycle }) => lifecycle?.postStart !== undefined)
+    .map(({ name }) => name)
+    .filter((name) => statusOfContainer(pod, name)?.state?.waiting !== undefined);
+}
 
 /** An estimate of how long the server's postStart hook can sleep, derived from the hook's command. */
 export interface HookView {
@@ -12,13 +26,13 @@ export interface HookView {
 /**
  * Estimates how long a container's postStart hook sleeps. Returns undefined if there is no hook, or if it
  * does not sleep.
+ * @param script the hook's command with the scripts that it runs. @default only the command
  */
-export function hookView(container: unknown): HookView | undefined {
+export function hookView(container: unknown, script?: string): HookView | undefined {
   const hook = at(container, "lifecycle", "postStart");
   const own = at(hook, "sleep", "seconds");
   if (typeof own === "number") return { seconds: own, how: `sleeps ${own} s` };
-  const text = textsAt(hook, "exec", "command").join("\n");
-  return listAt(hook, "exec", "command").length === 0 ? undefined : estimateSleep(text);
+  return estimateSleep(script ?? textsAt(hook, "exec", "command").join("\n"));
 }
 
 /**

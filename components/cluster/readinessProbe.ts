@@ -39,6 +39,14 @@ function healthParameters(path: string = ""): string[] | undefined {
   return match === null ? undefined : (match[1] ?? "").split("&").filter((one) => one !== "");
 }
 
+export function isHealthPath(path: string | undefined): boolean {
+  return healthParameters(path) !== undefined;
+}
+
+/** What a liveness or startup probe has to accept. It is a part of the remedies for such a probe. */
+export const ACCEPT_FOLLOWERS =
+  "The probe has to pass on a server that is not initialised, on a sealed one, and on a standby. If it asks sys/health, set standbyok=true&sealedcode=204&uninitcode=204 in the query, and keep its other parameters.";
+
 /**
  * Returns true if a standby fails this probe: the path is OpenBao's health endpoint, and no query parameter
  * makes a standby return success.

@@ -1,4 +1,4 @@
-import type { V1PodSpec } from "@kubernetes/client-node";
+import type { V1Container, V1ContainerStatus, V1Pod, V1PodSpec } from "@kubernetes/client-node";
 import { listAt, numberAt, textAt } from "./fields";
 
 /**
@@ -13,6 +13,17 @@ export const IMAGE_USER = { runAsUser: 100, runAsGroup: 1000 };
  */
 export function serverContainer<T>(containers: readonly T[] = []): T | undefined {
   return containers.find((one) => textAt(one, "name") === "openbao") ?? containers[0];
+}
+
+/** Returns the containers that run as long as the pod, in the order of their start. Only they have probes and hooks. */
+export function lastingContainers(spec: V1PodSpec | undefined): V1Container[] {
+  const { containers = [], initContainers = [] } = spec ?? {};
+  return [...initContainers.filter(({ restartPolicy }) => restartPolicy === "Always"), ...containers];
+}
+
+export function statusOfContainer(pod: V1Pod | undefined, name: string): V1ContainerStatus | undefined {
+  const { initContainerStatuses = [], containerStatuses = [] } = pod?.status ?? {};
+  return [...initContainerStatuses, ...containerStatuses].find((one) => one.name === name);
 }
 
 const TOKEN_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";

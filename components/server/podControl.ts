@@ -4,6 +4,7 @@ import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
+import { endHangingHooks } from "./hangingHook";
 import { findPod, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
 import { holdVolumes } from "./volumeHolder";
 import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
@@ -67,6 +68,16 @@ export async function replacePod(
 /** Replaces a pod on which nothing depends, without a proof: that of a server that is down, or of a follower without a vote. */
 export async function replaceIdlePod(ctx: StepContext, pod: string, uid: string): Promise<void> {
   await deletePod(ctx, pod, uid);
+  await untilReplaced(ctx, pod, uid);
+}
+
+/** Replaces the pod of a follower without a vote, even if its postStart hook hangs. */
+export async function replaceFollower(ctx: StepContext, pod: ServerPod): Promise<void> {
+  await stopFollowerPods(ctx, [pod]);
+  await untilReplaced(ctx, pod.metadata?.name ?? "", pod.metadata?.uid);
+}
+
+async function untilReplaced(ctx: StepContext, pod: string, uid: string | undefined): Promise<void> {
   const gone = (seen: ServerPod | undefined) => seen?.metadata?.uid !== uid;
   await ctx.kube.waitFor<ServerPod>(podsPath(ctx.input.namespace), pod, gone, {
     what: `the old ${pod} to be gone`,
@@ -95,6 +106,12 @@ export async function endBackOff(ctx: StepContext, pod: string): Promise<void> {
  */
 export async function stopPods(ctx: StepContext, pods: readonly ServerPod[]): Promise<void> {
   await Promise.all(pods.map(({ metadata }) => deletePod(ctx, metadata?.name ?? "", metadata?.uid)));
+}
+
+/** Like `stopPods`, for followers without a vote. It also ends a postStart hook that keeps such a pod from stopping. */
+export async function stopFollowerPods(ctx: StepContext, pods: readonly ServerPod[]): Promise<void> {
+  await stopPods(ctx, pods);
+  await Promise.all(pods.map((pod) => endHangingHooks(ctx, pod)));
 }
 
 /** Deletes the pod with this uid. Nothing happens if that pod is gone, even if a newer one has its name. */

@@ -1,5 +1,6 @@
-import type { V1StatefulSet } from "@kubernetes/client-node";
-import { runsOwnCode } from "../../cluster/serverContainer";
+import type { V1Pod, V1PodSpec, V1StatefulSet } from "@kubernetes/client-node";
+import { unfinishedHooks } from "../../cluster/postStartHook";
+import { runsOwnCode, serverContainer } from "../../cluster/serverContainer";
 import { Refused, type StepContext } from "../../run/step";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { assertNotStuck, explainingStuck } from "../../server/stuckFollower";
@@ -15,7 +16,7 @@ import { assertSameCluster, catchUp } from "./probation";
 import { clearVolume } from "./removeFollowers";
 import { hasVote, withholdVote, readMembership } from "./votes";
 import { kubectl } from "../../config/commands";
-import { endBackOff, replaceIdlePod, scale } from "../../server/podControl";
+import { endBackOff, replaceFollower, scale } from "../../server/podControl";
 
 /**
  * The number of restarts that counts as a crash loop. Fewer are normal, because a postStart hook may fail
@@ -53,11 +54,16 @@ export async function joinFollower(
   await assertSameCluster(ctx, pod);
   const needsRestart =
     (await withholdVote(ctx, pod)) &&
-    runsOwnCode((await readServerState(ctx)).statefulSet.spec?.template.spec) &&
+    mayStartDifferently((await readServerState(ctx)).statefulSet.spec?.template.spec) &&
     (await readUnsealMethod(ctx)) !== "people";
   if (needsRestart || !wasAddedBefore) await catchUp(ctx, pod);
   if (!needsRestart && !wasAddedBefore) await replaceIfUnsealedTwice(ctx, pod);
   return needsRestart;
+}
+
+/** A startup probe may pass only because a new follower is not initialised yet, whereas it later meets a standby. */
+function mayStartDifferently(spec: V1PodSpec | undefined): boolean {
+  return runsOwnCode(spec) || serverContainer(spec?.containers)?.startupProbe !== undefined;
 }
 
 async function start(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
@@ -75,20 +81,27 @@ async function start(ctx: StepContext, pod: string, ordinal: number): Promise<vo
 
 /**
  * Restarts a follower that the StatefulSet already includes. If the user has fixed the pod template since the
- * follower failed, the pod is replaced, because with update strategy OnDelete only a new pod gets the fix.
+ * follower failed, the pod is replaced, because with update strategy OnDelete only a new pod gets the fix. So is a
+ * pod whose hook has outlasted an earlier wait, because a running hook does not read its corrected script again.
  */
 async function startAgain(ctx: StepContext, pod: string, { status }: V1StatefulSet): Promise<void> {
   const isMarkedNonVoter = await withholdVote(ctx, pod);
-  const revision = (await findPod(ctx, pod))?.metadata?.labels?.["controller-revision-hash"];
-  if (!isMarkedNonVoter || revision === undefined || revision === status?.updateRevision)
-    return endBackOff(ctx, pod);
-  // Let an unsealed server catch up before it is replaced. A server that is sealed or down receives no data,
-  // so there is nothing to wait for.
-  if ((await sealStatusIfUp(ctx.bao(pod)))?.sealed === false) {
+  const object = await findPod(ctx, pod);
+  const revision = object?.metadata?.labels?.["controller-revision-hash"];
+  const isOutdated = revision !== undefined && revision !== status?.updateRevision;
+  if (!isMarkedNonVoter || !(isOutdated || hasOverdueHook(ctx, object))) return endBackOff(ctx, pod);
+  // Let an unsealed server catch up before it is replaced. A server that is sealed, down or in its hook
+  // receives no data, so there is nothing to wait for.
+  if (isServerRunning(object) && (await sealStatusIfUp(ctx.bao(pod)))?.sealed === false) {
     await assertSameCluster(ctx, pod);
     await catchUp(ctx, pod);
   }
   await replace(ctx, pod);
+}
+
+function hasOverdueHook({ input }: StepContext, pod: V1Pod | undefined): boolean {
+  const age = Date.now() - new Date(pod?.metadata?.creationTimestamp ?? Date.now()).getTime();
+  return pod !== undefined && unfinishedHooks(pod).length > 0 && age >= input.podTimeoutSeconds * 1000;
 }
 
 /**
@@ -138,6 +151,6 @@ async function replaceIfUnsealedTwice(ctx: StepContext, pod: string): Promise<vo
 }
 
 async function replace(ctx: StepContext, pod: string): Promise<void> {
-  const uid = (await findPod(ctx, pod))?.metadata?.uid ?? "";
-  await replaceIdlePod(ctx, pod, uid);
+  const object = await findPod(ctx, pod);
+  if (object !== undefined) await replaceFollower(ctx, object);
 }

@@ -1,8 +1,9 @@
 // Before: the pods with lower ordinals have joined the cluster.
 // After: the pod with this ordinal has joined the same cluster, is unsealed, and has caught up with the leader.
 // If the ordinal is even, this pod and the previous one have stayed up, and all pods up to this one are voters.
-// Before they vote, pods with a hook, a sidecar or an init container are restarted once, which takes longer if
-// the hook waits. If a follower fails, the followers that are not voters yet are removed again. Before the
+// Before they vote, they have outlived their liveness and startup probes as standbys. Pods with a hook, a sidecar,
+// an init container or a startup probe are also restarted once, which takes longer if the hook waits.
+// If a follower fails, the followers that are not voters yet are removed again. Before the
 // first follower is unsealed, the step checks that no Service routes to it.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { KubeError, podEventsHint } from "../../cluster/kubeClient";
@@ -12,6 +13,7 @@ import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { VOTE_PATHS } from "../../openbao/raftVotes";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { hasRun, isSetAside } from "../../run/setAside";
+import { endHookByHand } from "../../server/hangingHook";
 import { joinPod } from "../../server/joining";
 import { withoutSealedServers } from "../../server/leaderOnly";
 import { describePodTrouble, untilServer } from "../../server/crashLog";
@@ -20,7 +22,8 @@ import { readUnsealMethod } from "../../server/unseal/unseal";
 import { WRONG_KEY } from "../../server/unseal/giveKey";
 import { leaderAfterElection } from "../../server/leader";
 import { readServerState, podNames } from "../../server/serverState";
-import { podUids, findDataClaim } from "../../server/serverPods";
+import { podUids, findDataClaim, findPod } from "../../server/serverPods";
+import { findFollowerCause } from "./followerCause";
 import { bringUpInPairs, endsPair, type BroughtUp } from "./pair";
 import type { SealedFollower } from "./sealedFollower";
 import { assertSameCluster, untilHealthy, untilSteady } from "./probation";
@@ -225,18 +228,27 @@ async function removeFollowersAndExplain(
   const troubles = await Promise.all(
     others.map((pod) => describePodTrouble(ctx, pod).catch(() => undefined)),
   );
+  // The pod that the error is about comes first, because the other one may just be in its test restart.
+  const suspects = [...pods.filter((pod) => !others.includes(pod)), ...others];
+  const causes = await Promise.all(suspects.map((pod) => findFollowerCause(ctx, pod).catch(() => undefined)));
+  const found = error instanceof Refused && error.hazard !== "F42" ? undefined : causes.find(Boolean);
   // Drop the hint to read the pod's events: its warnings are already in the message, and the pod is about to
   // be removed.
   const why = error instanceof Refused ? error.why : error.message;
   const originalCause = pods.reduce((text, pod) => text.replace(podEventsHint(pod), ""), why);
-  const cause = [...troubles, originalCause].filter(Boolean).join(". ");
+  const cause = [found?.why, ...troubles, originalCause].filter(Boolean).join(". ");
   const message = `a follower has failed. ${await removeNonVoters(ctx)}. The cause: ${cause}`;
   // If the follower was removed, the next run moves its store aside, so the user does not have to delete
   // anything.
   const isSolved = error instanceof StuckFollower && (await isRemoved(ctx, error.pod));
+  const left = await Promise.all(pods.map((pod) => findPod(ctx, pod).catch(() => undefined)));
+  const byHand = left.flatMap(endHookByHand);
   const remedy = [
-    ...(isSolved ? [] : remedyOf(error)),
-    `${docsPath("troubleshooting.md#a-follower-fails")} explains how to fix the cause.`,
+    ...byHand,
+    ...(isSolved || byHand.length > 0 ? [] : remedyOf(error)),
+    ...(found?.remedy ?? [
+      `${docsPath("troubleshooting.md#a-follower-fails")} explains how to fix the cause.`,
+    ]),
   ];
   return error instanceof Refused
     ? new Refused(message, error.hazard, remedy)

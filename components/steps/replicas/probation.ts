@@ -1,17 +1,16 @@
 // The checks that a follower must pass before it becomes a voter: it belongs to this cluster, has the
-// leader's log, and stays up.
-import type { V1StatefulSet } from "@kubernetes/client-node";
+// leader's log, stays up, and outlives its probes.
 import { peerOf, sealStatusIfUp } from "../../openbao/openBaoStatus";
 import { memberHealth } from "../../openbao/raftVotes";
 import { logProgress, Refused, type StepContext } from "../../run/step";
 import { untilCaughtUp } from "../../server/catchUp";
 import { describePodTrouble, untilServer } from "../../server/crashLog";
-import { readServerState } from "../../server/serverState";
 import { waitForUnsealedStatus } from "../../server/serverWaits";
 import { serverRestartCount, isServerRunning, findPod } from "../../server/serverPods";
+import { probedContainers, ProbeWatch } from "./probeWatch";
 import { readMembership } from "./votes";
 
-/** How long a follower must stay up. This is longer than the chart's liveness probe needs to kill a server. */
+/** How long a follower must stay up at least. Its probes may need longer (probeWatch.ts). */
 const STAY_SECONDS = 20;
 /**
  * How long the leader must have reported every follower as healthy. This is autopilot's stabilisation time,
@@ -73,7 +72,8 @@ export async function untilHealthy(ctx: StepContext, pods: readonly string[]): P
 /**
  * Waits until unsealed followers have stayed up for `STAY_SECONDS`, and the leader has reported them as
  * healthy for `HEALTHY_SECONDS`. The last of several followers needs only the latter, because the others form
- * a quorum without it, unless the pods have a probe that can kill a container.
+ * a quorum without it, unless the pods have a probe that can kill a container. Each must also have outlived
+ * such probes as a standby.
  * @param earlier the uptimes that have been counted so far. One counts only if the same process still runs
  * @throws Refused if one of them stops or is sealed in the meantime (F42)
  * @throws KubeError with reason Timeout
@@ -92,35 +92,50 @@ export async function untilSteady(
       return before !== undefined && before.identity === now.identity ? before : now;
     }),
   );
-  const needsAll = pods.length === 1 || hasKillingProbe((await readServerState(ctx)).statefulSet);
+  // The pods are read and not their template, because a webhook may have injected a sidecar.
+  const specs = await Promise.all(pods.map(async (pod) => (await findPod(ctx, pod))?.spec));
+  const watches = uptimes.map(({ since }, at) => new ProbeWatch(specs[at], since));
+  const probeSeconds = Math.max(...watches.map((watch) => watch.seconds));
+  const needsAll = pods.length === 1 || specs.some((spec) => probedContainers(spec).length > 0);
   const counted = needsAll ? uptimes : uptimes.slice(0, -1);
   const end = Math.max(...counted.map(({ since }) => since)) + seconds * 1000;
   let healthySince: number | undefined;
   const poll = async () => {
     for (const [at, pod] of pods.entries()) await assertStillUp(ctx, pod, uptimes[at]?.identity);
+    const pending = await Promise.all(watches.map((watch, at) => pendingProbe(ctx, pods[at]!, watch)));
+    const probe = pending.find((one) => one !== undefined);
     const reason = await whyCannotVote(ctx, pods);
     const now = performance.now();
     healthySince = reason === undefined ? (healthySince ?? now) : undefined;
     const isSteady = healthySince !== undefined && now >= Math.max(end, healthySince + healthyMs);
-    return isSteady ? { value: true } : { seen: reason ?? "up so far" };
+    return isSteady && probe === undefined ? { value: true } : { seen: reason ?? probe ?? "up so far" };
   };
   const what = `${pods.join(" and ")} to stay up and healthy`;
+  if (probeSeconds > seconds)
+    ctx.log(
+      `${pods.join(" and ")} must first outlive the liveness and startup probes as a standby. With the timing of these probes, that takes up to ${probeSeconds} s. OpenBao stays available`,
+    );
   logProgress(ctx, `waiting for ${what}`);
   await untilServer(
     ctx,
     pods.at(-1)!,
     what,
-    seconds + podTimeoutSeconds,
+    Math.max(seconds, probeSeconds) + podTimeoutSeconds,
     poll,
     Math.min(POLL_MS, seconds * 125),
   );
 }
 
-function hasKillingProbe({ spec }: V1StatefulSet): boolean {
-  const { containers = [], initContainers = [] } = spec?.template.spec ?? {};
-  return [...containers, ...initContainers].some(
-    (one) => (one.livenessProbe ?? one.startupProbe) !== undefined,
-  );
+/**
+ * Returns the probe that a follower has not outlived yet, as a description.
+ * @throws Refused if a container with a probe has stopped (F42)
+ */
+async function pendingProbe(ctx: StepContext, pod: string, watch: ProbeWatch): Promise<string | undefined> {
+  if (watch.seconds === 0) return undefined;
+  const { stopped, pending } = watch.look(await findPod(ctx, pod));
+  if (stopped === undefined) return pending && `in ${pod}, ${pending}`;
+  const why = `${pod} joined, but its container ${stopped} did not stay up`;
+  throw new Refused([why, await describePodTrouble(ctx, pod)].filter(Boolean).join(". "), "F42");
 }
 
 async function assertStillUp(

@@ -26,7 +26,7 @@ import {
   clearNonVoterMarks,
   type Membership,
 } from "./votes";
-import { stopPods, scale } from "../../server/podControl";
+import { stopFollowerPods, scale } from "../../server/podControl";
 
 /**
  * The timeout for autopilot to notice that a member is gone. It reports a member as healthy for ten seconds
@@ -77,11 +77,16 @@ async function backToVoters(ctx: StepContext): Promise<string> {
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, keptCount);
   // Stop the pods directly, because a StatefulSet with policy OrderedReady stops no pod while a lower one is
   // not ready.
-  await stopPods(
+  await stopFollowerPods(
     ctx,
     (await serverPods(ctx)).filter(({ metadata }) => toRemove.includes(metadata?.name ?? "")),
   );
-  await waitUntilGone(ctx, toRemove);
+  try {
+    await waitUntilGone(ctx, toRemove);
+  } catch (error) {
+    if (!(error instanceof KubeError) || error.reason !== "Timeout") throw error;
+    return `${availability}. This program has deleted ${names}, which had no vote yet, but Kubernetes has not finished the deletion`;
+  }
   if (hasMarks) await removeRaftPeers(ctx, (await readMembership(ctx)) ?? raft, toRemove);
   return `${availability}. ${names} had no vote yet, and ${toRemove.length === 1 ? "was" : "were"} removed from the cluster`;
 }

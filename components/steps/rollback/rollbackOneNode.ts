@@ -19,7 +19,7 @@ import { readMembership, type Membership } from "../replicas/votes";
 import { layerPath } from "../../release/values/layers";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { mergedChanges } from "../../release/values/mergeValues";
-import { stopPods, scale } from "../../server/podControl";
+import { stopFollowerPods, scale } from "../../server/podControl";
 import { refuseLosingEdits } from "../editGuard";
 
 declare module "../../cluster/stepFacts" {
@@ -124,7 +124,7 @@ async function stopFollowers(ctx: StepContext): Promise<void> {
   const followers = (await serverPods(ctx)).filter(
     ({ metadata }) => metadata?.name !== `${ctx.input.release}-0`,
   );
-  await stopPods(ctx, followers);
+  await stopFollowerPods(ctx, followers);
   const lost = await Promise.all(followers.map((pod) => isOnLostNode(ctx, pod)));
   await waitUntilGone(
     ctx,

@@ -63,9 +63,11 @@ describe("the probation of a pair of followers (F42)", () => {
 
   for (const probe of ["livenessProbe", "startupProbe"])
     it(`gives a ${probe} the whole time to kill the second`, async () => {
-      const template = { spec: { containers: [{ name: "openbao", [probe]: {} }] } };
       const withProbe = (raft: FollowerFixture) =>
-        raft.fixture.kube.patch(STATEFUL_SET, { spec: { template } });
+        raft.fixture.kube.patch(`${PODS}/openbao-2`, {
+          spec: { containers: [{ name: "openbao", [probe]: {} }] },
+          status: { containerStatuses: [{ name: "openbao", started: true, state: { running: {} } }] },
+        });
       assert.ok((await probationSeconds(withProbe)) >= 4);
     });
 
