@@ -5,7 +5,7 @@ import { lastingContainers, statusOfContainer } from "./serverContainer";
 
 /** The remedy for a hook that waits until the server is unsealed. */
 export const END_THE_HOOK =
-  'A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Change the hook (server.postStart, or the script that it runs), so that it ends with "exit 0" after a few attempts, even if the server is still sealed.';
+  'A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Correct server.postStart, or the script that it runs, so that the hook ends with "exit 0" after a few attempts, even if the server is still sealed.';
 
 /** Returns the names of the containers whose postStart hook has not begun or has not ended. */
 export function unfinishedHooks(pod: V1Pod): string[] {

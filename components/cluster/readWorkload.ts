@@ -9,7 +9,7 @@ import {
   COPY_CONTAINER,
 } from "./copyContainer";
 import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
-import { hookDelay, hookView, type HookDelay, type HookView } from "./postStartHook";
+import { hookDelay, type HookDelay } from "./postStartHook";
 import { readinessRejectsSealed } from "./readinessProbe";
 import { restartControllers } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
@@ -59,9 +59,6 @@ export interface StatefulSetView {
   /** True if the readiness probe is known to fail on a sealed server. */
   readonly rejectsSealed: boolean;
   readonly hasLiveness: boolean;
-  readonly livenessPath?: string;
-  /** The server container's postStart hook. It is set only if the hook sleeps. */
-  readonly hook?: HookView;
   /** By how many seconds the postStart hook prolongs an outage. It is 0 without a hook. */
   readonly hookDelay: HookDelay;
   /** The CPU limit of the server's container, in cores. */
@@ -180,11 +177,9 @@ export function statefulSetView(live: unknown): StatefulSetView {
     readiness: probeKind(probe),
     readinessPath: textAt(probe, "httpGet", "path"),
     rejectsSealed: readinessRejectsSealed(pod as V1PodSpec | undefined),
-    hook: hookView(server),
     hookDelay: hookDelay(server),
     cpuLimit: bytesOf(textAt(server, "resources", "limits", "cpu") ?? "") || undefined,
     hasLiveness: at(server, "livenessProbe") !== undefined,
-    livenessPath: textAt(server, "livenessProbe", "httpGet", "path"),
     spreadKeys: listAt(pod, "affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
       .filter(
         (term) =>

@@ -2,6 +2,7 @@
 // values from fixed lists are copied, so that no credential can be.
 import { at, listAt, numberAt, textAt, textsAt } from "../../components/cluster/fields";
 import { statefulSetView } from "../../components/cluster/readWorkload";
+import { hookView } from "../../components/cluster/postStartHook";
 import { serverContainer } from "../../components/cluster/serverContainer";
 import type { Hook } from "../options/seal";
 import { notRehearsedLine } from "./likeServerConfig";
@@ -61,7 +62,7 @@ export function likePods(statefulSet: unknown, replicas: number): LikePods {
   const hasAuditVolume = claims !== "data";
   const [readiness, liveness] = [at(server, "readinessProbe"), at(server, "livenessProbe")];
   const hookText = textsAt(server, "lifecycle", "postStart", "exec", "command").join(" ");
-  const isLong = view.hook !== undefined && (view.hook.seconds ?? 0) >= LONG_HOOK_SECONDS;
+  const isLong = (hookView(server)?.seconds ?? 0) >= LONG_HOOK_SECONDS;
   const values = {
     ...(/\/openbao(?:-hsm)?-ubi[:@]/.test(view.image) && { image: { repository: "openbao/openbao-ubi" } }),
     podManagementPolicy: view.podManagementPolicy === "Parallel" ? "Parallel" : "OrderedReady",

@@ -124,6 +124,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
   "server.hostNetwork": set(false, /hostNetwork=/, { "server.hostNetwork": true }),
   "server.image.tag": set("2.5.1", /containers\[openbao\]\.image=/),
   "server.livenessProbe.enabled": set(false, /^-.*livenessProbe/, LIVENESS),
+  "server.livenessProbe.execCommand": set(["added"], /livenessProbe\.(?:exec|httpGet)/, LIVENESS),
   "server.livenessProbe.path": set(
     "/v1/sys/health?standbyok=true&sealedcode=204",
     /livenessProbe\.httpGet\.path=/,

@@ -1,4 +1,5 @@
-import { failsStandby } from "../../../cluster/readinessProbe";
+import { END_THE_HOOK } from "../../../cluster/postStartHook";
+import { ACCEPT_FOLLOWERS, failsStandby } from "../../../cluster/readinessProbe";
 import type { StatefulSetView } from "../../../cluster/readWorkload";
 import { own } from "../../../config/commands";
 import { PORT_TAKEN } from "../../../openbao/config/clusterAddress";
@@ -11,7 +12,16 @@ import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded } from "../../der
 import { userServiceValues } from "../../derived/servicePlan";
 import { valueOr } from "../../read/observed";
 import { withFollowersDue } from "../shared/withFollowersDue";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, judgeExisting, type Check } from "../check";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  shortList,
+  type Check,
+} from "../check";
 import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
 
@@ -28,7 +38,7 @@ export const followerChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["I27", "F51", "I52"],
-      loss: "a follower starts on an empty volume, where the script either initialises a second, empty OpenBao or fails because its key file is missing",
+      loss: "a follower starts on an empty volume, where the script either initialises a second, empty OpenBao, fails because its key file is missing, or never ends",
     },
     severity: "block",
     waivable: true,
@@ -36,10 +46,10 @@ export const followerChecks: readonly Check[] = [
     observe:
       "the postStart hook, sidecars and init containers of the server's pod, with the scripts that they mount",
     explains: ["hook-wait"],
-    judge: withFollowersDue(({ followerStart }) => {
+    judge: withFollowersDue(({ followerStart }, config) => {
       const expected =
         "nothing in the pod that initialises a server, or unseals it with a file that only the first server has";
-      return judgeObserved(followerStart, expected, ({ scripts }) => {
+      return judgeObserved(followerStart, expected, ({ scripts, hooks }) => {
         const found = scripts.flatMap(({ what, initialises, ownKeyFile }) => {
           const actions = [
             ...(initialises ? ["initialises the server"] : []),
@@ -49,11 +59,26 @@ export const followerChecks: readonly Check[] = [
           ];
           return actions.length === 0 ? [] : [`${what} ${actions.join(", and ")}`];
         });
-        return failIfAny(found, "no script initialises the server or needs such a file", expected);
+        const waiting = hooks
+          .filter((hook) => hook.waitsForUnseal)
+          .map(
+            ({ what }) => `${what} waits until the server is unsealed, so it never ends on a new follower`,
+          );
+        if (found.length > 0 || waiting.length === 0)
+          return failIfAny(
+            [...found, ...waiting],
+            "no script initialises the server or needs such a file",
+            expected,
+          );
+        return fail(shortList(waiting), "a postStart hook that also ends on a sealed server", [
+          END_THE_HOOK,
+          applyValues(config),
+          ...stayWithOneNode(),
+        ]);
       });
     }),
     remedy: (config) => [
-      'Remove the initialisation from the script (server.postStart, server.extraContainers or server.extraInitContainers), because the store is initialised already. Let the script read its key from the key Secret, mounted with server.volumes and server.volumeMounts. End it with "exit 0", because a follower accepts no key before it has reached the leader.',
+      'Remove the initialisation from the script (server.postStart, server.extraContainers or server.extraInitContainers), because the store is initialised already. Let the script read its key from the key Secret, mounted with server.volumes and server.volumeMounts. End it with "exit 0" after a few attempts, because a follower accepts no key before it has reached the leader.',
       keepRest("server.volumes", "server.volumeMounts"),
       applyValues(config),
       ...stayWithOneNode(),
@@ -175,22 +200,30 @@ export const followerChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["I8", "F42"],
-      loss: "Kubernetes keeps restarting every standby server, because it fails the liveness probe",
+      loss: "Kubernetes keeps restarting every standby server, because it fails the probe",
     },
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "path of the server's liveness probe",
+    observe:
+      "the paths and commands of the liveness and startup probes in the server's pod, with the scripts that they mount",
     explains: ["liveness-probe"],
-    judge: withFollowersDue(({ statefulSet }) => {
-      const expected = "a liveness probe that a standby passes, or none";
-      const path = valueOr(statefulSet, undefined)?.livenessPath;
-      return failsStandby(path)
-        ? fail(`${path}, which a standby answers with 429`, expected)
-        : pass(path ?? "none", expected);
+    judge: withFollowersDue(({ followerStart }, config) => {
+      const expected = "liveness and startup probes that a standby passes, or none";
+      return judgeObserved(followerStart, expected, ({ leaderOnlyProbes: probes }) => {
+        if (probes.length === 0) return pass("no probe is known to fail on a standby", expected);
+        const found = probes.map(
+          ({ what, path }) => `${what} asks ${path}, which a standby answers with 429`,
+        );
+        const places = new Set(probes.map(({ place }) => place));
+        return fail(shortList(found), expected, [
+          `Change ${[...places].join(", and ")}. ${ACCEPT_FOLLOWERS}`,
+          applyValues(config),
+        ]);
+      });
     }),
     remedy: (config) => [
-      "In the query of server.livenessProbe.path, set standbyok=true&sealedcode=204&uninitcode=204, and keep its other parameters.",
+      `Change server.livenessProbe.path, or the probe that the finding names. ${ACCEPT_FOLLOWERS}`,
       applyValues(config),
     ],
   },

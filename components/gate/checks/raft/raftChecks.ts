@@ -78,20 +78,24 @@ export const raftChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe: "the server's postStart hook: how often it loops and how long it sleeps",
-    judge: ({ statefulSet }, config) => {
+    observe:
+      "the postStart hooks in the server's pod, with the scripts that they mount: how often they loop and how long they sleep",
+    judge: ({ followerStart }, config) => {
       const expected = "no postStart hook, or one that ends immediately";
-      return judgeExisting(statefulSet, "the StatefulSet", expected, ({ hook }) => {
-        if (hook === undefined) return pass("no postStart hook that waits", expected);
-        if (hook.seconds === undefined)
+      return judgeObserved(followerStart, expected, ({ hooks }) => {
+        const sleeping = hooks.flatMap(({ what, sleep }) => (sleep === undefined ? [] : { what, ...sleep }));
+        if (sleeping.length === 0) return pass("no postStart hook that waits", expected);
+        const unbounded = sleeping.find(({ seconds }) => seconds === undefined);
+        if (unbounded !== undefined)
           return fail(
-            `the postStart hook ${hook.how}`,
+            `${unbounded.what} ${unbounded.how}`,
             expected,
             "The hook has to end within podTimeoutSeconds even if the server stays sealed. If it does not, limit its loop or lower the number of rounds in server.postStart.",
           );
-        const totalMinutes = Math.ceil((hook.seconds * (config.replicas - 1)) / 60);
+        const seconds = sleeping.reduce((sum, one) => sum + (one.seconds ?? 0), 0);
+        const totalMinutes = Math.ceil((seconds * (config.replicas - 1)) / 60);
         return fail(
-          `${hook.how}: up to ${hook.seconds} s for each follower, and ${totalMinutes} min for stage replicas. The run continues when the hook ends`,
+          `${sleeping.map(({ how }) => how).join(", and ")}: up to ${seconds} s for each follower, and ${totalMinutes} min for stage replicas. The run continues when the hook ends`,
           expected,
         );
       });

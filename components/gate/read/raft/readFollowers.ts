@@ -8,8 +8,10 @@ import { clean } from "../../../text/text";
 import type { Reader } from "../reader";
 import { known, valueOr, type Observed } from "../observed";
 import { freeVolumeView, isMadeByHand, type FreeVolume, type StorageClassView } from "../storage/readStorage";
-import { dataIn, readScripts } from "../workloads/readScripts";
+import { FIRST_ONLY } from "../workloads/followerScripts";
+import { dataIn, readScripts, type ReadData } from "../workloads/readScripts";
 import { initialises, UNSEAL_CALL } from "../workloads/scriptActions";
+import { readHooks, readLeaderOnlyProbes, type LeaderOnlyProbe, type StartHook } from "./readHandlers";
 
 /**
  * Facts about a command, hook, sidecar or init container in a server's pod. The script's text is not kept,
@@ -27,19 +29,15 @@ export interface StartScript {
 }
 
 /**
- * The scripts (commands, hooks, sidecars and init containers) and the HTTP proxy environment variables with
- * which a new OpenBao pod starts.
+ * The scripts (commands, hooks, sidecars and init containers), the probes and the HTTP proxy environment
+ * variables with which a new OpenBao pod starts.
  */
 export interface FollowerStart {
   readonly scripts: readonly StartScript[];
+  readonly hooks: readonly StartHook[];
+  readonly leaderOnlyProbes: readonly LeaderOnlyProbe[];
   readonly proxy: ProxyVariables;
 }
-
-/**
- * Matches a script that tests whether the pod's name has ordinal 0, which suggests that it acts only on the
- * first server.
- */
-const FIRST_ONLY = /(?:hostname|pod_name)\b.*(?:-0\b|(?:=|-eq|-ne)\s*["']?0\b)|\*-0\)/i;
 
 /**
  * Reads the facts that matter only for additional servers: their start scripts, and the free
@@ -57,11 +55,14 @@ export function readFollowers(
       "the start scripts and the HTTP proxy variables of the OpenBao pod",
       async (kube): Promise<FollowerStart> => {
         const object = (seen.value ?? {}) as V1StatefulSet;
-        const [scripts, proxy] = await Promise.all([
-          readStartScripts(kube, namespace, object),
+        const [pod, read] = [object.spec?.template.spec, dataReader(kube, namespace)];
+        const [scripts, hooks, leaderOnlyProbes, proxy] = await Promise.all([
+          readStartScripts(object, read),
+          readHooks(pod, read),
+          readLeaderOnlyProbes(pod, read),
           readPodProxy(kube, namespace, object),
         ]);
-        return { scripts, proxy };
+        return { scripts, hooks, leaderOnlyProbes, proxy };
       },
     );
   });
@@ -81,11 +82,17 @@ export function readFollowers(
   return { followerStart, freeVolumes };
 }
 
-async function readStartScripts(
-  kube: KubeReader,
-  namespace: string,
-  set: V1StatefulSet,
-): Promise<StartScript[]> {
+/** Returns a reader that asks for each ConfigMap or Secret only once. */
+function dataReader(kube: KubeReader, namespace: string): ReadData {
+  const answers = new Map<string, Promise<unknown>>();
+  return async (kind, name) => {
+    const path = `/api/v1/namespaces/${namespace}/${kind}/${name}`;
+    if (!answers.has(path)) answers.set(path, kube.find(path));
+    return dataIn(kind, await answers.get(path));
+  };
+}
+
+async function readStartScripts(set: V1StatefulSet, read: ReadData): Promise<StartScript[]> {
   const pod = set.spec?.template.spec;
   const ownVolumes = [
     ...listAt(set, "spec", "volumeClaimTemplates").map(nameOf),
@@ -93,9 +100,7 @@ async function readStartScripts(
       at(one, "hostPath") === undefined ? [] : (textAt(one, "name") ?? []),
     ),
   ];
-  const scripts = await readScripts(pod, async (kind, name) =>
-    dataIn(kind, await kube.find(`/api/v1/namespaces/${namespace}/${kind}/${name}`)),
-  );
+  const scripts = await readScripts(pod, read);
   return scripts.map((script) => ({
     what: script.what,
     initialises: initialises(script) && !FIRST_ONLY.test(script.text),

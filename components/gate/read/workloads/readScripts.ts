@@ -46,6 +46,21 @@ export function readScripts(pod: unknown, read: ReadData): Promise<ContainerScri
   ]);
 }
 
+/**
+ * Returns what a hook or a probe of this container runs: its command, followed by the mounted files that it names. The
+ * script of a shell begins on a line of its own, and so do the shell's flags. The text is empty for other handlers.
+ */
+export function readHandler(
+  pod: unknown,
+  container: unknown,
+  handler: unknown,
+  read: ReadData,
+): Promise<string> {
+  const words = textsAt(handler, "exec", "command").map(plain);
+  const text = words.join(/^-[a-z]*c$/.test(words[1] ?? "") ? "\n" : " ");
+  return withFiles({ image: "", text }, pod, container, read);
+}
+
 /** Returns a container's variables. Secrets are not read, because they have the keys: such a value is `ANY`. */
 export async function readVariables(container: unknown, read: ReadData): Promise<Map<string, string>> {
   const variables = new Map<string, string>();

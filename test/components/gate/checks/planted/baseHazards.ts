@@ -71,7 +71,6 @@ export const baseHazards: readonly PlantedHazard[] = [
       "evictable-pods",
       "followers-admitted",
       "headless-service",
-      "hook-wait",
       "host-network",
       "immutable-fields",
       "liveness-probe",

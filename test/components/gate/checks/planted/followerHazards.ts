@@ -30,6 +30,18 @@ export const withServer = (
 export const withHook = (fixture: GateFixture, script: string) =>
   withServer(fixture, { lifecycle: { postStart: { exec: { command: ["/bin/sh", "-ec", script] } } } });
 
+/** Mounts a script from a ConfigMap, and gives the server's container the fields that run it. */
+export function withMountedScript(
+  fixture: GateFixture,
+  script: string,
+  fields: (exec: object) => object,
+): void {
+  fixture.kube.put(`${NS}/configmaps/own`, { data: { run: script } });
+  const volumeMounts = [...DATA, { name: "own", mountPath: "/own" }];
+  const volumes = [{ name: "own", configMap: { name: "own" } }];
+  withServer(fixture, { volumeMounts, ...fields({ command: ["/bin/sh", "/own/run"] }) }, { volumes });
+}
+
 export const withListener = (fixture: GateFixture, listener: string) =>
   fixture.patch(
     RELEASE,
@@ -181,6 +193,37 @@ export const followerHazards: readonly PlantedHazard[] = [
       withServer(fixture, { livenessProbe: { httpGet: { path: "/v1/sys/health?sealedcode=204" } } }),
     found: /which a standby answers with 429$/,
     beside: ["liveness-probe"],
+  },
+  {
+    check: "standby-liveness",
+    title: "a liveness probe whose mounted script only the leader passes (I8)",
+    plant: (fixture) =>
+      withMountedScript(fixture, "wget -qO- http://127.0.0.1:8200/v1/sys/health?sealedcode=200", (exec) => ({
+        livenessProbe: { exec },
+      })),
+    found: /^the liveness probe asks sys\/health without standbyok, which a standby answers with 429$/,
+    remedy: /server\.livenessProbe\.execCommand, or the script that it runs/,
+    beside: ["liveness-probe"],
+  },
+  {
+    check: "standby-liveness",
+    title: "a sidecar's startup probe that only the leader passes (I8)",
+    plant: (fixture) => {
+      const startupProbe = { httpGet: { path: "/v1/sys/health", port: 8200 } };
+      withServer(fixture, {}, { beside: [{ name: "exporter", startupProbe }] });
+    },
+    found: /^the startup probe of sidecar "exporter" asks \/v1\/sys\/health, /,
+  },
+  {
+    check: "start-scripts",
+    title: "a postStart hook whose mounted script waits until the server is unsealed (I27)",
+    plant: (fixture) =>
+      withMountedScript(fixture, "until bao status >/dev/null 2>&1; do\n  sleep 3\ndone", (exec) => ({
+        lifecycle: { postStart: { exec } },
+      })),
+    found: /^the postStart hook waits until the server is unsealed, so it never ends on a new follower$/,
+    remedy: /even if the server is still sealed/,
+    beside: ["hook-wait"],
   },
   {
     check: "ordered-ready-probe",

@@ -8,6 +8,7 @@ import {
   STATEFUL_SET,
 } from "../../../../support/fixtures/gateFixture";
 import { server, template } from "./hazardParts";
+import { withMountedScript } from "./followerHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
 /** The server's container with a postStart hook, else as it is. */
@@ -63,9 +64,18 @@ export const raftHazards: readonly PlantedHazard[] = [
   {
     check: "hook-wait",
     title: "a postStart hook without a bound",
-    plant: (fixture) => fixture.patch(STATEFUL_SET, hooked("until bao status; do sleep 2; done")),
+    plant: (fixture) => fixture.patch(STATEFUL_SET, hooked("until nc -z 127.0.0.1 8200; do sleep 2; done")),
     found: /a loop whose length is not known/,
     remedy: /even if the server stays sealed/,
+  },
+  {
+    check: "hook-wait",
+    title: "a postStart hook whose mounted script sleeps",
+    plant: (fixture) =>
+      withMountedScript(fixture, "for n in $(seq 9); do sleep 2; done", (exec) => ({
+        lifecycle: { postStart: { exec } },
+      })),
+    found: /^9 rounds of 2 s: up to 18 s for each follower/,
   },
   {
     check: "liveness-probe",
