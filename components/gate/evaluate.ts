@@ -148,7 +148,8 @@ function judgeOne(
   const reached = isDown(state) && reaches(config.stage, "cutover") ? "cutover" : config.stage;
   const beyond = staged && !reaches(reached, stage);
   if (beyond) return { check, outcome: "LATER", judgement };
-  if (check.severity === "warn") return { check, outcome: "WARN", judgement };
+  if (check.severity === "warn" || judgement.isOnlyWarning === true)
+    return { check, outcome: "WARN", judgement };
   return { check, outcome: judgement.verdict === "fail" ? "FAIL" : "UNKNOWN", judgement };
 }
 
@@ -158,13 +159,14 @@ function judgeOne(
  */
 function judgeCatchingErrors(check: Check, state: ClusterState, config: MigrationConfig): Judgement {
   try {
-    const { verdict, found, expected, unread, remedy } = check.judge(state, config);
+    const { verdict, found, expected, unread, remedy, isOnlyWarning } = check.judge(state, config);
     return {
       verdict,
       found: clean(found, 600),
       expected: clean(expected, 300),
       ...(unread !== undefined && { unread }),
       ...(remedy !== undefined && { remedy }),
+      ...(isOnlyWarning !== undefined && { isOnlyWarning }),
     };
   } catch (error) {
     const name = error instanceof Error ? error.name : typeof error;

@@ -6,7 +6,14 @@ import type { Release, ReleaseName } from "./release";
 import type { Landing, OverrideLanding } from "./landing";
 import type { KubeReader } from "../cluster/kubeClient";
 import type { RemedyPart } from "../config/remedy";
-import type { Edit } from "./edits/edit";
+import type { Comparison } from "./edits/edit";
+
+/** A value that a post-renderer gives to a field, whatever the chart has rendered. */
+export interface FixedField {
+  /** Names the part of the post-renderer for a message. */
+  readonly by: string;
+  readonly value: unknown;
+}
 
 /**
  * The operations that steps perform on the release. There is one implementation for each way to deploy the
@@ -23,8 +30,16 @@ export interface Delivery extends DeliveryFacts {
    * stands for that ability, and must not be used to find out which tool applies the chart.
    */
   readonly override?: OverrideLanding;
-  /** Returns the edits of the live objects that the next apply of the chart would undo, as far as they can be known. */
-  undoneEdits(kube: KubeReader, name: ReleaseName, release: Release): Promise<Edit[]>;
+  /** Finds the edits of the live objects that the next apply of the chart would undo, as far as they can be known. */
+  undoneEdits(kube: KubeReader, name: ReleaseName, release: Release): Promise<Comparison>;
+  /** Returns the value that the release's post-renderers give to a field. Absent if they cannot be read. */
+  fixedField?(
+    release: Release,
+    object: KubeObject,
+    path: readonly (string | number)[],
+  ): FixedField | undefined;
+  /** Says how a change of the release's post-renderers takes effect. */
+  howToChangePostRenderer?(name: ReleaseName, release: Release): RemedyPart[];
   /**
    * Says how the user adds these values to the release, and changes nothing else. The default is `applyValues`.
    * @param replicas the live replica count, which is ahead of the Helm values while the followers are added

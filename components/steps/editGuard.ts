@@ -2,6 +2,8 @@
 import { deliveryOf } from "../release/deliveryOf";
 import { findLostEdits, judgeEdits, type EditedRelease } from "../release/edits/lostEdits";
 import { unplannedChanges } from "../release/edits/unplannedChanges";
+import { findOverriddenValues } from "../release/edits/overriddenValues";
+import { readRelease } from "../release/releaseReader";
 import { Refused, type StepContext } from "../run/step";
 import { currentLeader } from "../server/leader";
 import { readServerState } from "../server/serverState";
@@ -10,13 +12,20 @@ import { forgetObjects, rememberedObjects } from "../release/edits/objectsBefore
 /** @throws Refused if the next apply would undo an edit that the user has not given up (F102) */
 export async function refuseLosingEdits(ctx: StepContext): Promise<void> {
   const release = await availableRelease(ctx);
-  const lost = release && (await findLostEdits(ctx.kube, release));
+  const lost = release && (await findLostEdits(ctx.kube, release)).lost;
   if (lost !== undefined)
     throw new Refused(
       `applying the chart would undo edits in the cluster. ${lost.why}. OpenBao is still available`,
       "F102",
       lost.remedy,
     );
+}
+
+/** @throws Refused if Helm's record of the apply that has just ended shows that a post-renderer overrides our values (F102) */
+export async function refuseOverriddenValues({ kube, input }: StepContext): Promise<void> {
+  const overridden = await findOverriddenValues(kube, input, await readRelease(kube, input), true);
+  if (overridden !== undefined)
+    throw new Refused(`${overridden.why}. OpenBao is still available`, "F102", overridden.remedy);
 }
 
 /**

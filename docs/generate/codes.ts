@@ -408,7 +408,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "After stage land, give the listener `tls_cert_file` and `tls_key_file`.",
   ],
   F102: [
-    "Upgrading the Helm release changes more than OpenBao's storage. For example, a post-renderer is missing, or a parent chart generates a new password at each upgrade. Or applying the chart undoes an edit that was made in the cluster.",
+    "Upgrading the Helm release changes more than OpenBao's storage. For example, a post-renderer is missing or overrides the values for Raft, or a parent chart generates a new password at each upgrade. Or applying the chart undoes an edit that was made in the cluster.",
     "Make sure that an upgrade with unchanged values changes no object, before you run stage cutover. Put an edit into the Helm values, or give it up with `discardEdits`.",
   ],
   F103: [

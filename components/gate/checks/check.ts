@@ -20,6 +20,8 @@ export interface Judgement {
    * fix.
    */
   readonly remedy?: Remedy;
+  /** True if this finding does not stop the run, although the check's other findings do. @default false */
+  readonly isOnlyWarning?: boolean;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { docsPath } from "../../config/commands";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { deliveryOf } from "../../release/deliveryOf";
+import { amount } from "../../text/text";
 import { diagnose } from "../diagnosis/diagnosis";
 import {
   endsOutage,
@@ -8,9 +9,21 @@ import {
   hasValuesAheadOfStop,
   isDataMigrated,
   isPastStage,
+  migrationHasBegun,
 } from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
-import { fail, judgeObserved, notApplicable, pass, type Check } from "./check";
+import { valueOr } from "../read/observed";
+import type { EditsView } from "../read/readEdits";
+import {
+  fail,
+  judgeObserved,
+  notApplicable,
+  pass,
+  shortList,
+  unclear,
+  type Check,
+  type Judgement,
+} from "./check";
 
 /** Checks that applying the chart changes only what the preview shows. The steps repeat this before each apply. */
 export const editChecks: readonly Check[] = [
@@ -27,21 +40,49 @@ export const editChecks: readonly Check[] = [
     // The remedy of the first is a sync, which would undo the edits.
     explains: ["application-synced", "version-target", "immutable-fields"],
     observe:
-      "the live objects of the release, compared with what the next apply of the chart would make of them",
+      "the live objects of the release, compared with what the next apply of the chart would make of them, and the release's post-renderers",
     judge: (state, config) => {
       const expected = "no edit in the cluster that the Helm values lack";
       // The server would not survive a restart now. Only a step may refuse, because it can take the values back.
-      if (hasValuesAheadOfStop(state)) return pass("the values for Raft are applied already", expected);
+      if (hasValuesAheadOfStop(state)) return notApplicable("the values for Raft are applied already");
       if (endsOutage(state, config) || diagnose(state, config).served !== true)
         return notApplicable("OpenBao is not available");
       if (!isApplyAhead(state, config)) return notApplicable("the chart is not applied next");
-      return judgeObserved(state.lostEdits, expected, (lost) =>
-        lost === undefined ? pass("none", expected) : fail(lost.why, expected, lost.remedy),
+      if (mustSettleFirst(state, config))
+        return notApplicable("the objects are compared once Helm's newest revision is deployed");
+      return judgeObserved(state.lostEdits, expected, (view) =>
+        view === undefined
+          ? notApplicable("the release or its server was not found")
+          : judgeView(view, config, expected),
       );
     },
     remedy: `Add the Helm values that the finding shows, or give the edits up with the config key discardEdits (${docsPath("delivery.md#edits-that-the-helm-values-lack")}).`,
   },
 ];
+
+function judgeView(view: EditsView, config: MigrationConfig, expected: string): Judgement {
+  const { lost, overridden, whyNot, compared, left } = view;
+  if (overridden !== undefined)
+    return fail(overridden.why, "no post-renderer that overrides them", overridden.remedy);
+  if (lost !== undefined) return fail(lost.why, expected, lost.remedy);
+  if (whyNot === undefined) {
+    const rest = left.length === 0 ? "" : `; not compared in full: ${shortList(left)}`;
+    return pass(`no edit in ${amount(compared.length, "object")}${rest}`, expected);
+  }
+  const found = `the live objects could not be compared with the chart: ${whyNot}`;
+  // With the other deliveries, a missing record or Application is the finding of another check.
+  if (!deliveryOf(config).userAppliesValues) return notApplicable(found);
+  const remedy =
+    "Have your tool show what an apply of the chart would change. Add the edits that you want to keep to the Helm values. The stages cutover and replicas also compare the server's objects before and after your apply, but an edit is undone by then.";
+  return { ...unclear(found, expected, remedy), isOnlyWarning: true };
+}
+
+/** What an unfinished Helm upgrade has changed is no edit. Check release-settled reports it, before the chart is applied. */
+function mustSettleFirst(state: ClusterState, { rollback, waivers }: MigrationConfig): boolean {
+  const release = valueOr(state.release, undefined);
+  const isWaived = waivers.some(({ check }) => check === "release-settled");
+  return release?.stuck !== undefined && rollback === false && !migrationHasBegun(state) && !isWaived;
+}
 
 function isApplyAhead(state: ClusterState, config: MigrationConfig): boolean {
   if (hasLanded(state)) return false;

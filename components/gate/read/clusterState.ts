@@ -50,8 +50,7 @@ import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 import { readBackupTools } from "./workloads/readBackupTools";
 import type { BackupKey } from "../../steps/localBackupFile";
 import type { FluxState } from "../deliveries/flux/readFlux";
-import { readEdits } from "./readEdits";
-import type { Obstacle } from "../../run/step";
+import { readEdits, type EditsView } from "./readEdits";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
@@ -172,7 +171,7 @@ export interface ClusterState extends FluxState {
    */
   readonly helm: Observed<HelmView | undefined>;
   /** Describes the edits of the live objects that applying the chart would undo without the user's consent. */
-  readonly lostEdits: Observed<Obstacle | undefined>;
+  readonly lostEdits: Observed<EditsView | undefined>;
   readonly cronJobs: Observed<
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;

@@ -1,16 +1,22 @@
-import { findLostEdits } from "../../release/edits/lostEdits";
+import { findLostEdits, type EditReview } from "../../release/edits/lostEdits";
+import { findOverriddenValues } from "../../release/edits/overriddenValues";
 import type { Release } from "../../release/release";
 import type { Obstacle } from "../../run/step";
 import { known, type Observed } from "./observed";
 import type { Reader } from "./reader";
 import type { ServerAnswers } from "./server/readServers";
 
+export interface EditsView extends EditReview {
+  /** Describes a post-renderer that overrides the migration's Helm values. A rollback does not depend on them. */
+  readonly overridden?: Obstacle | undefined;
+}
+
 /** Compares the live objects with the chart, unless no server is unsealed: an outage must not wait for that. */
 export async function readEdits(
   { config, read }: Reader,
   releaseObject: Promise<Observed<Release | undefined>>,
   servers: Promise<ServerAnswers>,
-): Promise<Observed<Obstacle | undefined>> {
+): Promise<Observed<EditsView | undefined>> {
   const [seen, answers] = await Promise.all([releaseObject, servers]);
   if (!seen.known) return seen;
   const release = seen.value;
@@ -18,7 +24,11 @@ export async function readEdits(
     .flatMap((one) => (one.known ? one.value.seal : []))
     .find(({ sealed }) => !sealed);
   if (release === undefined || seal === undefined) return known(undefined);
-  return read("the live objects of the chart", (kube) =>
-    findLostEdits(kube, { name: config, release, version: seal.version }),
-  );
+  return read("the live objects of the chart", async (kube) => {
+    const [review, overridden] = await Promise.all([
+      findLostEdits(kube, { name: config, release, version: seal.version }),
+      config.rollback === false ? findOverriddenValues(kube, config, release) : undefined,
+    ]);
+    return { ...review, overridden };
+  });
 }

@@ -12,6 +12,23 @@ export interface Edit extends FieldChange {
   readonly object: KubeObject;
   /** Present if the API server has rejected a dry run of the apply: its words, and the object in the chart's manifest. */
   readonly rejection?: { readonly words: string; readonly manifest: KubeObject };
+  /** The values of OpenBao's chart from which the manifest was rendered, if they are known. */
+  readonly appliedValues?: Record<string, unknown>;
+}
+
+/** The result of comparing the live objects with what the next apply of the chart would make of them. */
+export interface Comparison {
+  readonly edits: readonly Edit[];
+  /** The objects that were compared, such as `StatefulSet openbao`. */
+  readonly compared: readonly string[];
+  /** The objects of the chart that were not compared, or only in part. */
+  readonly left: readonly string[];
+  /** Why no object could be compared. */
+  readonly whyNot?: string;
+}
+
+export function notCompared(whyNot: string): Comparison {
+  return { edits: [], compared: [], left: [], whyNot };
 }
 
 export const CONFIG_FIELD = 'data["extraconfig-from-values.hcl"]';
@@ -71,5 +88,9 @@ export function overlaps({ field: a }: Edit, { field: b }: Edit): boolean {
 
 /** Names the object and the field, such as `Service openbao-ui spec.type`. */
 export function placeOf({ object, field }: Edit): string {
-  return `${object.kind} ${nameOf(object)} ${field}`.trim();
+  return `${titleOf(object)} ${field}`.trim();
+}
+
+export function titleOf(object: KubeObject): string {
+  return `${object.kind} ${nameOf(object)}`;
 }

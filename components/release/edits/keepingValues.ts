@@ -1,7 +1,10 @@
 // Finds the Helm values with which the official chart renders an edit. They are printed, so none may be secret.
+import { isDeepStrictEqual } from "node:util";
 import { at, listAt, nameOf, textAt } from "../../cluster/fields";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { serverContainer } from "../../cluster/serverContainer";
+import { record } from "../../openbao/openBaoStatus";
+import { merged } from "../values/mergeValues";
+import { hiddenTexts } from "./describeEdit";
 import { SERVER_FIELD, type Edit } from "./edit";
 
 type Values = Record<string, unknown>;
@@ -13,18 +16,42 @@ const PLAIN_VALUES: Readonly<Record<string, string>> = {
   "spec.template.spec.terminationGracePeriodSeconds": "terminationGracePeriodSeconds",
   "spec.template.spec.priorityClassName": "priorityClassName",
   "spec.template.spec.hostNetwork": "hostNetwork",
-  [`${SERVER_FIELD}.env[BAO_LOG_LEVEL].value`]: "logLevel",
-  [`${SERVER_FIELD}.env[BAO_LOG_FORMAT].value`]: "logFormat",
 };
+
+/** The server's variables that a value below `server` sets, unless `extraEnvironmentVars` has them. */
+const VARIABLES: Readonly<Record<string, string>> = {
+  BAO_LOG_LEVEL: "logLevel",
+  BAO_LOG_FORMAT: "logFormat",
+};
+
+const PROBE_TIMING = /(?:Seconds|Threshold)$/;
 
 /** Returns the values for OpenBao's chart that keep the edit, or undefined if there are no obvious ones. */
 export function keepingValues(edit: Edit, release: string): Values | undefined {
   const { object, live, wanted } = edit;
   if (isServerImage(edit, release)) return { server: { image: imageValues(String(live), String(wanted)) } };
   if (object.kind === "Service") return serviceValues(edit, release);
-  const server =
-    object.kind === "StatefulSet" && nameOf(object) === release ? workloadValues(edit) : undefined;
+  if (object.kind !== "StatefulSet" || nameOf(object) !== release) return undefined;
+  const probe = probeOf(edit);
+  if (probe !== undefined) return probeValues(edit, probe);
+  const server = workloadValues(edit);
   return server && { server };
+}
+
+/** Returns true if it is known that no Helm value keeps the edit, for example because the release has them already. */
+export function isBeyondValues(edit: Edit, release: string): boolean {
+  const needed = keepingValues(edit, release);
+  if (needed === undefined) {
+    const probe = nameOf(edit.object) === release ? probeOf(edit) : undefined;
+    return probe !== undefined && /\.httpGet\.(?:scheme|host|httpHeaders)/.test(edit.field);
+  }
+  // A null removes a default of the chart, which the release's own values do not show.
+  const removes = JSON.stringify(needed).includes(":null");
+  return !removes && edit.appliedValues !== undefined && hasValues(edit.appliedValues, needed);
+}
+
+export function hasValues(values: Values, needed: Values): boolean {
+  return isDeepStrictEqual(merged(values, needed), merged(values, {}));
 }
 
 export function isServerImage({ object, field }: Edit, release: string): boolean {
@@ -54,7 +81,7 @@ function serviceValues({ object, field, live }: Edit, release: string): Values |
   });
 }
 
-function workloadValues({ object, field, live, path }: Edit): Values | undefined {
+function workloadValues({ field, live, path, appliedValues }: Edit): Values | undefined {
   const plain = PLAIN_VALUES[field];
   if (plain !== undefined) return { [plain]: live ?? null };
   if (field.startsWith("spec.volumeClaimTemplates")) return claimValues(at(path, 2, "item"), field, live);
@@ -63,8 +90,13 @@ function workloadValues({ object, field, live, path }: Edit): Values | undefined
   if (part === "imagePullPolicy") return { image: { pullPolicy: live } };
   if (part === "resources")
     return { resources: below.reduceRight<unknown>((inner, key) => ({ [key]: inner }), live ?? null) };
-  const probe = /^(?:readiness|liveness)Probe$/.test(part) ? probeValues(object, part, below[0]) : undefined;
-  return probe && { [part]: probe };
+  const variable = textAt(path[6], "item", "name") ?? "";
+  const key =
+    part === "env" && below[0] === "value" && Object.hasOwn(VARIABLES, variable) && VARIABLES[variable];
+  if (!key || hiddenTexts(path, live).length > 0) return undefined;
+  return at(appliedValues, "server", "extraEnvironmentVars", variable) === undefined
+    ? { [key]: live ?? null }
+    : { extraEnvironmentVars: { [variable]: live ?? null } };
 }
 
 function claimValues(claim: unknown, field: string, live: unknown): Values | undefined {
@@ -76,12 +108,34 @@ function claimValues(claim: unknown, field: string, live: unknown): Values | und
   return key && { [`${nameOf(claim)}Storage`]: { [key]: live ?? null } };
 }
 
-function probeValues(set: KubeObject, name: string, key = "httpGet"): Values | undefined {
-  const probe = at(serverContainer(listAt(set, "spec", "template", "spec", "containers")), name);
-  if (probe === undefined) return { enabled: false };
-  if (/(?:Seconds|Threshold)$/.test(key)) return { [key]: at(probe, key) ?? 0 };
-  const path = textAt(probe, "httpGet", "path");
-  return path?.startsWith("/v1/sys/")
-    ? { enabled: true, path, port: at(probe, "httpGet", "port") }
-    : undefined;
+/** Returns the name of the server's probe that an edit of the StatefulSet changes, if the chart has values for it. */
+function probeOf({ field, path }: Edit): string | undefined {
+  const name = path[5];
+  const isProbe = name === "readinessProbe" || name === "livenessProbe";
+  return isProbe && field.startsWith(`${SERVER_FIELD}.`) ? name : undefined;
+}
+
+function probeValues({ object, path }: Edit, name: string): Values | undefined {
+  const container = serverContainer(listAt(object, "spec", "template", "spec", "containers"));
+  const probe = at(container, name);
+  const nest = (values: Values): Values => ({ server: { [name]: values } });
+  if (probe === undefined) return nest({ enabled: false });
+  const [key, inner] = path.slice(6);
+  if (typeof key === "string" && PROBE_TIMING.test(key))
+    return key.startsWith("termination") ? undefined : nest({ [key]: at(probe, key) ?? 0 });
+  const { path: url, port, scheme = "HTTP", ...others } = record(at(probe, "httpGet"));
+  if (url === undefined || hiddenTexts(["httpGet", "path"], url).length > 0) return undefined;
+  const request = nest({ enabled: true, path: url, port });
+  if (inner === "path" || inner === "port") return request;
+  // The chart has one scheme for its probes and its addresses. Only the server's own port can tell that it is wrong.
+  const address = listAt(container, "env").find((one) => at(one, "name") === "BAO_ADDR");
+  const chartScheme = textAt(address, "value")?.split(":")[0]?.toUpperCase();
+  const tls = scheme === "HTTPS" && port === 8200 ? { global: { tlsDisable: false } } : undefined;
+  if (inner === "scheme") return tls;
+  if (inner !== undefined || Object.keys(others).length > 0) return undefined;
+  const timing = Object.entries(key === undefined ? record(probe) : {}).filter(([one]) =>
+    PROBE_TIMING.test(one),
+  );
+  const all = merged(request, nest(Object.fromEntries(timing)));
+  return (chartScheme ?? scheme) === scheme ? all : tls && { ...all, ...tls };
 }

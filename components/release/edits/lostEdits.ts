@@ -15,9 +15,9 @@ import { deliveryOf } from "../deliveryOf";
 import { ownValues, wantsRaft, type Release, type ReleaseName } from "../release";
 import { mergedChanges } from "../values/mergeValues";
 import { describeEdit } from "./describeEdit";
-import { CONFIG_FIELD, placeOf, type Edit } from "./edit";
+import { CONFIG_FIELD, placeOf, type Comparison, type Edit } from "./edit";
 import { howToUndo } from "./undoEdit";
-import { isServerImage, keepingValues } from "./keepingValues";
+import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues";
 
 /** The release whose objects are compared. */
 export interface EditedRelease {
@@ -32,16 +32,22 @@ const IMMUTABLE = /^spec\.(?:volumeClaimTemplates|podManagementPolicy|serviceNam
 /** How many characters of a finding are about single edits. The remedy lists the edits that do not fit. */
 const MAX_FINDING = 560;
 
+/** What a comparison has covered, and the edits that stop the run. */
+export interface EditReview extends Omit<Comparison, "edits"> {
+  readonly lost: Obstacle | undefined;
+}
+
 /** Describes the edits that the next apply would undo without the user's consent. Changes nothing. */
-export async function findLostEdits(kube: KubeReader, of: EditedRelease): Promise<Obstacle | undefined> {
+export async function findLostEdits(kube: KubeReader, of: EditedRelease): Promise<EditReview> {
   const { name, release, version } = of;
-  const [edits, set, pod] = await Promise.all([
+  const [{ edits, ...coverage }, set, pod] = await Promise.all([
     deliveryOf(name).undoneEdits(kube, name, release),
     kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
     kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
   ]);
   const ofPod = edits.some((edit) => isServerImage(edit, name.release)) ? [] : newerPod(set, pod, version);
-  return judgeEdits([...ofPod, ...edits], { ...of, replicas: numberAt(set, "spec", "replicas") }, false);
+  const replicas = numberAt(set, "spec", "replicas");
+  return { ...coverage, lost: judgeEdits([...ofPod, ...edits], { ...of, replicas }, false) };
 }
 
 /** Finds a newer image that only the pod has. The migration replaces that pod with one from the template. */
@@ -58,7 +64,8 @@ function newerPod(set: KubeObject | undefined, pod: KubeObject | undefined, vers
   )
     return [];
   const field = "spec.containers[openbao].image";
-  return [{ object: { ...pod, kind: "Pod" }, field, path: [], how: "different", wanted, live }];
+  const path = ["spec", "containers", { item: serverContainer(listAt(pod, "spec", "containers")) }, "image"];
+  return [{ object: { ...pod, kind: "Pod" }, field, path, how: "different", wanted, live }];
 }
 
 /**
@@ -71,7 +78,7 @@ export function judgeEdits(
   isApplied: boolean,
 ): Obstacle | undefined {
   const given = of.name.discardEdits ?? [];
-  const edits = all.filter((edit) => whyItMustStay(edit, of) !== undefined || !given.includes(idOf(edit)));
+  const edits = all.filter((edit) => whyItMustStay(edit, of) !== undefined || !isGivenUp(edit, of.name));
   if (edits.length === 0) return undefined;
   const texts = edits.map((edit) => describeEdit(edit, isApplied));
   const more = texts.filter((_, n) => texts.slice(0, n + 1).join("; ").length > MAX_FINDING);
@@ -97,6 +104,10 @@ export function judgeEdits(
       ...(ids.length > 0 ? consent : []),
     ],
   };
+}
+
+export function isGivenUp(edit: Edit, { discardEdits = [] }: EditedRelease["name"]): boolean {
+  return discardEdits.includes(idOf(edit));
 }
 
 /** The id covers the edited value. The object's uid keeps a reader of the config from guessing that value. */
@@ -130,14 +141,17 @@ function howToKeep(
     const tag = isServerImage(edit, name.release) ? tagOf(String(edit.live)) : undefined;
     const running = versionIn(version ?? "");
     const isUntried = tag !== undefined && running?.startsWith(tag) === false;
-    return isUntried ? { server: { image: { tag: running } } } : keepingValues(edit, name.release);
+    if (isUntried) return { server: { image: { tag: running } } };
+    return isBeyondValues(edit, name.release) ? undefined : keepingValues(edit, name.release);
   };
   const known = edits.map(valuesOf).filter((one) => one !== undefined);
   const values = ownValues(
     name,
     known.reduce((all, one) => mergedChanges(all, one), {}),
   );
-  const others = edits.filter((edit) => valuesOf(edit) === undefined && edit.field !== CONFIG_FIELD);
+  const unknown = edits.filter((edit) => valuesOf(edit) === undefined && edit.field !== CONFIG_FIELD);
+  const beyond = unknown.filter((edit) => isBeyondValues(edit, name.release));
+  const others = unknown.filter((edit) => !beyond.includes(edit));
   const parts: RemedyPart[] = [];
   if (known.length > 0) {
     // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
@@ -150,6 +164,10 @@ function howToKeep(
       snippet: snippet.map((line) => clean(line, 1000)),
     });
   }
+  if (known.some((one) => "global" in one))
+    parts.push(
+      "The chart takes the scheme of its probes from global.tlsDisable. That value also changes BAO_ADDR, BAO_API_ADDR and the names of the ports from http to https, so update whatever refers to a port by its name.",
+    );
   if (edits.some(({ field }) => field === CONFIG_FIELD))
     parts.push(
       `Write the server's config into the Helm value server.${wantsRaft(release) ? "ha.raft" : "standalone"}.config. Leave out a first line with disable_mlock, which old charts add themselves. This prints the config:`,
@@ -165,8 +183,11 @@ function howToKeep(
     parts.push(
       `Look up the Helm values that keep ${others.length < edits.length ? clean(others.map(placeOf).join(", "), 600) : "these edits"} in the chart's values.yaml. Any upgrade without them undoes the edits.`,
     );
-  return [
-    ...parts,
-    ...(delivery.howToAddValues?.(name, release, values, replicas) ?? [delivery.applyValues]),
-  ];
+  if (parts.length > 0)
+    parts.push(...(delivery.howToAddValues?.(name, release, values, replicas) ?? [delivery.applyValues]));
+  if (beyond.length > 0)
+    parts.push(
+      `No Helm value keeps ${clean(beyond.map(placeOf).join(", "), 600)}. The chart has none for it, or a post-renderer overrides the one that you have set. Unless a post-renderer makes such an edit, you have to repeat it after each upgrade.`,
+    );
+  return parts;
 }

@@ -6,10 +6,11 @@ import { record } from "../../openbao/openBaoStatus";
 import { contentOf } from "../record/manifestDrift";
 import { exactPatch } from "../values/originalValues";
 import { afterApply, type ApplyMethod } from "./afterApply";
+import { hiddenTexts } from "./describeEdit";
 import { editsBetween, isSetByHand, overlaps, type Edit } from "./edit";
 
-/** Matches the field managers that apply the chart. */
-const APPLIERS = /helm|^argocd-(?:application-)?controller$/i;
+/** Shorter texts are too likely to be ordinary words of a message. */
+const MIN_SECRET_LENGTH = 6;
 
 /**
  * Returns the edits of one live object that applying `wanted` would undo. A dry run confirms them, because the API
@@ -40,7 +41,12 @@ export async function objectEdits(
 }
 
 /** Marks the edits beside the field that the API server names, or all of them if it names none of those. */
-function withRejection(edits: readonly Edit[], words: string, manifest: KubeObject): Edit[] {
+function withRejection(edits: readonly Edit[], message: string, manifest: KubeObject): Edit[] {
+  // The API server and its webhooks may quote the values that they reject.
+  const words = edits
+    .flatMap(({ path, live, wanted }) => [...hiddenTexts(path, live), ...hiddenTexts(path, wanted)])
+    .filter((text) => text.length >= MIN_SECRET_LENGTH)
+    .reduce((all, text) => all.replaceAll(text, "..."), message);
   const isNamed = ({ path }: Edit): boolean =>
     path.slice(-2).some((key) => typeof key === "string" && key !== "spec" && words.includes(`.${key}`));
   const causes = edits.some(isNamed) ? edits.filter(isNamed) : edits;
@@ -55,5 +61,9 @@ function hasOtherAuthor(edit: Edit): boolean {
   const { object, path, how, field } = edit;
   if (how === "extra") return isSetByHand(edit) && !field.endsWith(".protocol");
   if (how === "gone" || managersOf(object).length === 0) return true;
-  return managersAt(object, path).some((manager) => !APPLIERS.test(manager));
+  return managersAt(object, path).some((manager) => !isChartApplier(manager));
+}
+
+export function isChartApplier(manager: string): boolean {
+  return /helm|^argocd-(?:application-)?controller$/i.test(manager);
 }

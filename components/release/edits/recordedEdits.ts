@@ -1,11 +1,9 @@
 // Compares the live objects with the manifest in Helm's record. The next upgrade applies that manifest again, apart from
 // the migration's own changes.
-import { isDeepStrictEqual } from "node:util";
 import { at } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
-import { merged } from "../values/mergeValues";
 import { recordedRelease } from "../record/helmName";
 import {
   deployedOf,
@@ -17,16 +15,22 @@ import {
 import { objectsOf } from "../record/manifestDrift";
 import { effectiveValues, helmReleaseOf, type Release, type ReleaseName } from "../release";
 import type { ApplyMethod } from "./afterApply";
-import { placeOf, wholeObject, type Edit } from "./edit";
-import { keepingValues } from "./keepingValues";
+import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit } from "./edit";
+import { hasValues, keepingValues } from "./keepingValues";
 import { liveObject } from "./liveObject";
 import { objectEdits } from "./objectEdits";
 
 interface UpgradeOptions {
-  /** True if the upgrade replaces each object, unless it uses server-side apply. @default false */
-  readonly replaces?: boolean;
+  /**
+   * Returns how the next upgrade applies the objects.
+   * @param wasServerSide true if the newest revision was applied server-side
+   * @default as that revision was applied
+   */
+  readonly methodAfter?: (wasServerSide: boolean) => ApplyMethod | Promise<ApplyMethod>;
   /** True if the upgrade drops the values of somebody else's failed upgrade. @default false */
   readonly retriesOnlyOurs?: boolean;
+  /** Returns why Helm's record no longer says what the next apply does, if that is so. */
+  readonly whyOutdated?: (deployed: HelmRevision) => Promise<string | undefined>;
 }
 
 /** Secrets are not read, and neither are cluster-scoped kinds, or Jobs and pods, which end by themselves. */
@@ -34,34 +38,43 @@ const BUILT_IN =
   /^(?:ConfigMap|Service|ServiceAccount|StatefulSet|Deployment|DaemonSet|CronJob|PodDisruptionBudget|NetworkPolicy|Ingress|Role|RoleBinding)$/;
 const CUSTOM = /^(?:(?:HTTP|TLS)?Route|BackendTLSPolicy|CiliumNetworkPolicy|ServiceMonitor|PrometheusRule)$/;
 
-/** Returns the edits that the next Helm upgrade would undo. There are none if Helm has no record of the release. */
+export const NO_RECORD = "Helm has no record of the release";
+
+/** Finds the edits that the next Helm upgrade would undo. */
 export async function recordedEdits(
   kube: KubeReader,
   name: ReleaseName,
   release: Release,
-  { replaces = false, retriesOnlyOurs = false }: UpgradeOptions = {},
-): Promise<Edit[]> {
+  { methodAfter, retriesOnlyOurs = false, whyOutdated }: UpgradeOptions = {},
+): Promise<Comparison> {
   const readRevisions = (): Promise<HelmRevision[]> => helmRevisions(kube, recordedRelease(name, release));
-  const deployed = deployedOf(await readRevisions());
-  if (deployed === undefined) return [];
+  const revisions = await readRevisions();
+  const [deployed, newest] = [deployedOf(revisions), revisions.at(-1)];
+  if (deployed === undefined || newest === undefined) return notCompared(NO_RECORD);
+  const outdated = await whyOutdated?.(deployed);
+  if (outdated !== undefined) return notCompared(outdated);
   const recorded = helmRecord(deployed);
-  let edits = await manifestEdits(kube, name, recorded, replaces);
-  if (edits.length === 0) return [];
+  const { serverSide } = newest === deployed ? recorded : helmRecord(newest);
+  const method = (await methodAfter?.(serverSide)) ?? (serverSide ? "server-side" : "patch");
+  const comparison = await compareManifest(kube, name, recorded, method);
+  let { edits } = comparison;
+  if (edits.length === 0) return comparison;
   // An upgrade that has failed or is still pending may have changed the live objects. Its changes are not edits.
   for (const later of await readRevisions()) {
     if (later.revision <= deployed.revision || (retriesOnlyOurs && !later.ours)) continue;
-    const places = (await manifestEdits(kube, name, helmRecord(later), replaces)).map(placeOf);
+    const places = (await compareManifest(kube, name, helmRecord(later), method)).edits.map(placeOf);
     edits = edits.filter((edit) => places.includes(placeOf(edit)));
   }
   // The values of a suspended release can have an edit that Helm has yet to apply.
-  const [applied, desired] = [chartValues(name, recorded), effectiveValues(release)];
-  return edits.filter((edit) => {
+  const isPending = (edit: Edit): boolean => {
     const needed = keepingValues(edit, name.release);
-    if (needed === undefined) return true;
-    const hasNeeded = (values: Record<string, unknown>): boolean =>
-      isDeepStrictEqual(merged(values, needed), merged(values, {}));
-    return !hasNeeded(desired) || hasNeeded(applied);
-  });
+    return (
+      needed !== undefined &&
+      hasValues(effectiveValues(release), needed) &&
+      !hasValues(chartValues(name, recorded), needed)
+    );
+  };
+  return { ...comparison, edits: edits.filter((edit) => !isPending(edit)) };
 }
 
 function chartValues(name: ReleaseName, { config }: HelmRecord): Record<string, unknown> {
@@ -69,24 +82,29 @@ function chartValues(name: ReleaseName, { config }: HelmRecord): Record<string, 
   return dependency === undefined ? config : record(config[dependency]);
 }
 
-async function manifestEdits(
+async function compareManifest(
   kube: KubeReader,
   name: ReleaseName,
   recorded: HelmRecord,
-  replaces: boolean,
-): Promise<Edit[]> {
-  const method: ApplyMethod = recorded.serverSide ? "server-side" : replaces ? "replace" : "patch";
-  const objects = objectsOf(recorded.manifest).filter(
-    ({ kind = "" }) => BUILT_IN.test(kind) || CUSTOM.test(kind),
-  );
-  const edits = objects.map(async (wanted): Promise<Edit[]> => {
+  method: ApplyMethod,
+): Promise<Comparison> {
+  const appliedValues = chartValues(name, recorded);
+  const editsOf = async (wanted: KubeObject): Promise<Edit[] | undefined> => {
+    const { kind = "" } = wanted;
+    if (!BUILT_IN.test(kind) && !CUSTOM.test(kind)) return undefined;
     const live = await liveObject(kube, name.namespace, wanted);
-    if (typeof live === "string") return live === "missing" ? [wholeObject(wanted, "gone")] : [];
-    const isTwoWay = method === "patch" && CUSTOM.test(live.kind ?? "");
-    const applied = isTwoWay ? changedByRaft(wanted, chartValues(name, recorded)) : wanted;
+    if (typeof live === "string") return live === "missing" ? [wholeObject(wanted, "gone")] : undefined;
+    const isTwoWay = method === "patch" && CUSTOM.test(kind);
+    const applied = isTwoWay ? changedByRaft(wanted, appliedValues) : wanted;
     return objectEdits(kube, name.namespace, applied, live, method);
-  });
-  return (await Promise.all(edits)).flat();
+  };
+  const objects = objectsOf(recorded.manifest);
+  const edits = await Promise.all(objects.map(editsOf));
+  return {
+    edits: edits.flatMap((ofObject) => ofObject ?? []).map((edit) => ({ ...edit, appliedValues })),
+    compared: objects.filter((_, n) => edits[n] !== undefined).map(titleOf),
+    left: objects.filter((_, n) => edits[n] === undefined).map(titleOf),
+  };
 }
 
 /**

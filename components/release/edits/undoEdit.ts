@@ -3,7 +3,7 @@ import { at, isMap, nameOf } from "../../cluster/fields";
 import { kubectl } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
 import { clean } from "../../text/text";
-import { hasHiddenText } from "./describeEdit";
+import { hiddenTexts } from "./describeEdit";
 import { placeOf, type Edit } from "./edit";
 
 const MAX_PATCH_LENGTH = 600;
@@ -30,7 +30,7 @@ export function howToUndo(edits: readonly Edit[]): RemedyPart[] {
  * Returns a JSON patch that gives the map around the edited field the chart's content, because the field that conflicts
  * with the chart's is usually its neighbour. Returns undefined if that content is large, or may be secret.
  */
-function undoingPatch({ object, path, field }: Edit, manifest: unknown): string | undefined {
+function undoingPatch({ object, path }: Edit, manifest: unknown): string | undefined {
   let [live, wanted, pointer]: [unknown, unknown, string] = [object, manifest, ""];
   for (const step of path.slice(0, -1)) {
     const index = typeof step === "string" || !Array.isArray(live) ? -1 : indexOf(live, step.item);
@@ -44,7 +44,7 @@ function undoingPatch({ object, path, field }: Edit, manifest: unknown): string 
     pointer += `/${String(key).replaceAll("~", "~0").replaceAll("/", "~1")}`;
   }
   const patch = JSON.stringify([{ op: "replace", path: pointer, value: wanted }]);
-  const isShown = isMap(wanted) && isMap(live) && !hasHiddenText(field.replace(/\.[\w-]+$/, ""), wanted);
+  const isShown = isMap(wanted) && isMap(live) && hiddenTexts(path.slice(0, -1), wanted).length === 0;
   return isShown && path.length > 2 && patch.length <= MAX_PATCH_LENGTH ? patch : undefined;
 }
 

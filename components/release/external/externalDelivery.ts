@@ -15,12 +15,14 @@ import { removeStrayObjects } from "../record/strayObjects";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
 import { applicationPath, applicationsOf } from "../argocd/argoApplications";
-import { recordedEdits } from "../edits/recordedEdits";
-import { managersOf } from "../../cluster/fieldOwners";
-import { statefulSetsPath } from "../../cluster/paths";
-import { CONFIG_FIELD } from "../edits/edit";
-
-const APPLIES_WITHOUT_HELM = /^(?:argocd|kustomize|kapp|pulumi-kubernetes|kubectl(?:-client-side-apply)?$)/;
+import { NO_RECORD, recordedEdits } from "../edits/recordedEdits";
+import { textAt } from "../../cluster/fields";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { configMapsPath, statefulSetsPath } from "../../cluster/paths";
+import { clean } from "../../text/text";
+import { CONFIG_FIELD, notCompared } from "../edits/edit";
+import { takenOverBy } from "../edits/otherAppliers";
+import type { HelmRevision } from "../record/helmRecord";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -33,13 +35,22 @@ export const externalDelivery: Delivery = {
 
   // Many tools run Helm. But Helm's record is out of date if a tool that does not has taken the objects over.
   async undoneEdits(kube, name, release) {
-    const set = await kube.find(`${statefulSetsPath(name.namespace)}/${name.release}`);
-    const isTakenOver = managersOf(set).some(({ manager = "" }) => APPLIES_WITHOUT_HELM.test(manager));
-    if (isTakenOver || release.helmRecord?.name === undefined) return [];
+    if (release.helmRecord?.name === undefined) return notCompared(NO_RECORD);
+    const whyOutdated = async ({ secret }: HelmRevision): Promise<string | undefined> => {
+      const objects = await Promise.all([
+        kube.get<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
+        kube.get<KubeObject>(configMapsPath(name.namespace, `${name.release}-config`)),
+      ]);
+      const tool = takenOverBy(objects, textAt(secret, "metadata", "creationTimestamp") ?? "");
+      return (
+        tool &&
+        `Helm's record of the release is out of date, because ${clean(tool)} has applied the chart since`
+      );
+    };
+    const comparison = await recordedEdits(kube, name, release, { whyOutdated });
     // The config for Raft is derived from the live one, so it has every edit.
-    return (await recordedEdits(kube, name, release)).filter(
-      ({ field }) => field !== CONFIG_FIELD || wantsRaft(release),
-    );
+    const edits = comparison.edits.filter(({ field }) => field !== CONFIG_FIELD || wantsRaft(release));
+    return { ...comparison, edits };
   },
 
   async obstacle(ctx) {

@@ -34,6 +34,8 @@ import { ownedValues } from "../values/serviceValues";
 import { adoptFromGit, helmReleasePatch, reconciledObjects } from "./fluxHandBack";
 import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
+import type { ApplyMethod } from "../edits/afterApply";
+import { fixedByPostRenderer } from "./postRenderers";
 import { kubectl } from "../../config/commands";
 
 /**
@@ -60,8 +62,19 @@ export const fluxDelivery: Delivery = {
 
   undoneEdits: (kube, name, release) =>
     recordedEdits(kube, name, release, {
-      replaces: requireHelmRelease(release).spec?.upgrade?.["force"] === true,
+      methodAfter: (wasServerSide) => upgradeMethod(requireHelmRelease(release), wasServerSide),
     }),
+
+  fixedField: (release, object, path) => fixedByPostRenderer(requireHelmRelease(release), object, path),
+
+  howToChangePostRenderer(of, { suspended }) {
+    if (!suspended) return ["Commit that to the HelmRelease in Git, and wait until Flux has applied it."];
+    const { namespace, name } = helmReleaseOf(of);
+    return [
+      "Commit that to the HelmRelease in Git. It is suspended, so also change the live HelmRelease:",
+      kubectl(["edit", "helmrelease", name], { namespace }),
+    ];
+  },
 
   howToAddValues(of, release, values) {
     if (!release.suspended) return [fluxFacts.applyValues];
@@ -107,6 +120,13 @@ export const fluxDelivery: Delivery = {
     await fluxDelivery.patchValues(ctx, values);
   },
 };
+
+/** Chooses the apply method as helm-controller 1.5 does. It ignores `force` with server-side apply. */
+function upgradeMethod({ spec }: HelmRelease, wasServerSide: boolean): ApplyMethod {
+  const { serverSideApply = "auto", force } = spec?.upgrade ?? {};
+  if (serverSideApply === "enabled" || (serverSideApply === "auto" && wasServerSide)) return "server-side";
+  return force === true ? "replace" : "patch";
+}
 
 /**
  * Waits until Flux has reconciled the resumed HelmRelease. After a failed upgrade for which Helm stored no

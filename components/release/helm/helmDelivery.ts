@@ -7,7 +7,7 @@ import { REVISION_ANNOTATION } from "./plainHelmRelease";
 import { plainRelease } from "../record/helmName";
 import { deployedOf, helmRecord, helmRevisions, isPending } from "../record/helmRecord";
 import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
-import { endPending, lostSubcharts, upgradeRelease } from "./helmUpgrade";
+import { endPending, lostSubcharts, upgradeRelease, knowsServerSideApply } from "./helmUpgrade";
 import { helmFacts } from "./helmFacts";
 import { readRelease } from "../releaseReader";
 import { helm } from "../../config/commands";
@@ -21,6 +21,8 @@ import { untilApplied } from "../untilApplied";
 import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
 
+const VERSION_TIMEOUT_MS = 10_000;
+
 /**
  * The delivery for a chart that is installed with the Helm CLI. No controller reconciles the release, so
  * nothing can be suspended. The pause is a Secret that records the newest revision, and somebody else's
@@ -30,7 +32,15 @@ export const helmDelivery: Delivery = {
   ...helmFacts,
   landing: helmLanding,
   isPauseComplete: () => true,
-  undoneEdits: (kube, name, release) => recordedEdits(kube, name, release, { retriesOnlyOurs: true }),
+  undoneEdits: (kube, name, release) =>
+    recordedEdits(kube, name, release, {
+      retriesOnlyOurs: true,
+      // Check helm-renders-same reports a Helm that does not run.
+      methodAfter: async (wasServerSide) =>
+        wasServerSide && (await knowsServerSideApply(VERSION_TIMEOUT_MS).catch(() => true))
+          ? "server-side"
+          : "patch",
+    }),
 
   howToAddValues: (name, { chart }, _values, replicas = 1) => [
     "Keep them in your values file for later upgrades. Also save them as keep-edits.yaml, and apply that file with the installed version of the chart. In place of CHART, type your chart, such as openbao/openbao:",

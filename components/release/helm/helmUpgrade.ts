@@ -158,9 +158,15 @@ export function lostSubcharts(recorded: Pick<HelmRecord, "chart" | "manifest">):
  * server is down. Helm 3 does not know the flag, and Helm 4 rejects it with client-side apply.
  */
 async function conflictArgs(newest: HelmRevision, timeoutMs: number): Promise<string[]> {
-  if (!helmRecord(newest).serverSide) return [];
+  return helmRecord(newest).serverSide && (await knowsServerSideApply(timeoutMs))
+    ? ["--force-conflicts"]
+    : [];
+}
+
+/** Returns true if the Helm on the PATH is version 4 or newer. Helm 3 patches the objects, whatever the record says. */
+export async function knowsServerSideApply(timeoutMs: number): Promise<boolean> {
   const [, major] = /^v?(\d+)\./.exec(await helmVersion(timeoutMs)) ?? [];
-  return Number(major) >= 4 ? ["--force-conflicts"] : [];
+  return Number(major) >= 4;
 }
 
 /**

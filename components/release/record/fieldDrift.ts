@@ -8,11 +8,6 @@ export interface FieldDifference {
   /** The field's path, such as `spec.template.spec.containers[openbao].image`. */
   readonly field: string;
   /**
-   * The keys that lead to the field, or to the first list that contains it. This path is used to look up the
-   * field's manager in `managedFields`.
-   */
-  readonly within: readonly string[];
-  /**
    * "gone" means that only the manifest has the field. "added" means that a live list has an item that the
    * manifest's list does not have.
    */
@@ -55,11 +50,7 @@ interface At extends Pick<FieldChange, "field" | "path"> {
  * controller writes them in response to the migration itself, and so is the init container of the cutover.
  */
 export function fieldDrift(wanted: unknown, live: unknown): FieldDifference[] {
-  return fieldChanges(wanted, live).flatMap(({ field, path, how }) => {
-    const item = path.findIndex((step) => typeof step !== "string");
-    const within = (item < 0 ? path : path.slice(0, item)) as string[];
-    return how === "extra" ? [] : [{ field, within, how }];
-  });
+  return fieldChanges(wanted, live).flatMap(({ field, how }) => (how === "extra" ? [] : [{ field, how }]));
 }
 
 /** Like `fieldDrift`, but also returns both values, and the keys that only a live map has. */

@@ -31,7 +31,7 @@ import { isBlockedByGuard } from "../../server/volumeGuard";
 import { rendersRaft } from "../../server/renderedConfig";
 import { holdVolumes } from "../../server/volumeHolder";
 import { readServerState, type ServerState } from "../../server/serverState";
-import { refuseUnplannedChanges } from "../editGuard";
+import { refuseOverriddenValues, refuseUnplannedChanges } from "../editGuard";
 import { recordOldIssuers } from "../issuer/recordIssuers";
 import { throwIfStopped } from "../../access/underLease";
 import { loadStep } from "../loadStep";
@@ -174,6 +174,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
 async function prepareCopy(ctx: StepContext, current: ServerState): Promise<boolean> {
   await applyRaftValues(ctx, current);
   if (await staysAvailable(ctx)) {
+    await refuseOverriddenValues(ctx);
     await refuseUnplannedChanges(ctx);
     await proveSoleSuccessor(ctx, "cutover");
     await refuseUntriedConfig(ctx);

@@ -15,7 +15,7 @@ const LISTING_ORDER = ["pods", "values", "release", "objects"] as const;
 
 /**
  * Returns the differences that stop the step. A difference in a Kubernetes object is accepted once an
- * earlier refusal has reported it: an admission webhook may change the object each time that Helm applies it,
+ * earlier refusal has reported it: a controller may change the object again each time that Helm applies it,
  * and then no run would ever succeed.
  */
 export function blockingDrifts(drifts: readonly Drift[], journal: readonly JournalEntry[]): Drift[] {
@@ -40,9 +40,9 @@ export function driftFacts(drifts: readonly Drift[]): EveryStep {
 /** Returns the message for objects that differ from Helm's manifest while a rollback is still possible. */
 export function earlyDriftMessage(drifts: readonly Drift[]): string {
   return (
-    `the cluster differs from the manifest that Helm applied: ${listDrifts(drifts)}. ` +
-    `Nothing was resumed, and a rollback is still possible. Undo these changes, because the next Helm upgrade may undo them. ` +
-    `If they are intended, as those of an admission webhook are, repeat stage land: it accepts a difference that it has reported once`
+    `the next Helm upgrade would undo these differences from the manifest that Helm applied: ${listDrifts(drifts)}. ` +
+    `Nothing was resumed, and a rollback is still possible. To keep such a change, add it to the Helm values. ` +
+    `Otherwise repeat stage land: it accepts a difference that it has reported once`
   );
 }
 
@@ -64,7 +64,7 @@ export function driftRemedy(drifts: readonly Drift[], name: ReleaseName): Remedy
     release:
       "Change the chart only after the migration. If Git names a newer chart, the next run accepts it.",
     objects:
-      "Stop the tool or person that changes these objects. The next run accepts the differences that remain, such as changes by an admission webhook.",
+      "Stop the tool or person that changes these objects. The next run accepts the differences that remain.",
   };
   const mustReapply = parts.some(
     (part) => part === "release" || part === "objects" || (part === "values" && landing?.needsReapply),

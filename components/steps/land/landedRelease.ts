@@ -3,17 +3,14 @@ import { record } from "../../openbao/openBaoStatus";
 import { appliedByHelm } from "../../release/record/appliedByHelm";
 import { recordedRelease } from "../../release/record/helmName";
 import type { HelmRecord } from "../../release/record/helmRecord";
-import { manifestDrift } from "../../release/record/manifestDrift";
-import { dependencyWith, manifestParts } from "../../release/record/manifestParts";
+import { dependencyWith } from "../../release/record/manifestParts";
 import { valueDifferences } from "../../release/values/valueDifferences";
 import type { StepContext } from "../../run/step";
 import { helmReleaseOf, type Release } from "../../release/release";
 import type { Drift, AppliedRelease } from "../../release/landing";
+import { compareObjects, type ObjectComparison } from "./objectDrift";
 
-export interface ReleaseComparison extends Partial<AppliedRelease> {
-  readonly drift: readonly Drift[];
-  readonly compared: readonly string[];
-  readonly left: readonly string[];
+export interface ReleaseComparison extends Partial<AppliedRelease>, ObjectComparison {
   /** Flux's own digest of the applied release. */
   readonly digest?: string;
 }
@@ -57,8 +54,7 @@ export async function compareRelease(
       ? [["in the preview", ctx.input.chart!] as const]
       : []),
   ];
-  const { own } = manifestParts(applied.recorded.manifest, dependency);
-  const { drift, compared, left } = await manifestDrift(ctx.kube, ctx.input.namespace, own);
+  const { drift, compared, left } = await compareObjects(ctx, release, applied.recorded.manifest);
   const { digest, drift: historyDrift = [] } = landing?.compareHistory?.(release, applied) ?? {};
   return {
     ...{ revision, chart, compared, left },
@@ -79,7 +75,7 @@ export async function compareRelease(
         ? []
         : configDrift(release, dependency, applied.recorded).map(([field, how]) => makeDrift(field, how))),
       ...historyDrift,
-      ...drift.map((one): Drift => ({ part: "objects", ...one })),
+      ...drift,
     ],
   };
 }

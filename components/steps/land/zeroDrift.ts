@@ -1,9 +1,9 @@
 // Before: step resume has resumed everything that was paused.
 // After: the cluster is verified to match the state that stage land made permanent: the Helm values, Helm's
 // record and chart, and the objects of its manifest. No pod has changed since step resume, and one more
-// reconciliation by Flux has changed nothing. A difference is reported by object and field, never by value. A
-// change that an admission webhook makes each time is reported once, and the next run accepts it. A checksum
-// or timestamp that a controller such as Reloader writes into the pod template is ignored.
+// reconciliation by Flux has changed nothing. A difference is reported by object and field, never by value. The
+// objects are judged as in the preview, so only an edit that the next upgrade would undo counts. It is reported
+// once, and the next run accepts it.
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
 import { driftRemedy, driftMessage, blockingDrifts, driftFacts } from "./drift";

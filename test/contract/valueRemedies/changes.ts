@@ -84,6 +84,7 @@ const UI: Values = { "ui.enabled": true };
 const SERVICE_TYPE = /Service\/.*spec\.(?:type|externalTrafficPolicy)=/;
 
 export const CHANGES: Readonly<Record<string, Change>> = {
+  "global.tlsDisable": set(false, /env\[BAO_(?:API_)?ADDR\]|\.ports\[|httpGet\.scheme=/, LIVENESS),
   "server.authDelegator.enabled": set(true, /^\+\.ClusterRoleBinding/, {
     "server.authDelegator.enabled": false,
   }),

@@ -16,7 +16,8 @@ import {
   labelFor,
   REVISION_LABEL,
 } from "../../../components/release/record/helmRecord";
-import { contentOf, manifestDrift } from "../../../components/release/record/manifestDrift";
+import { compareObjects } from "../../../components/steps/land/objectDrift";
+import { contentOf } from "../../../components/release/record/manifestDrift";
 import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
 import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";
@@ -82,7 +83,7 @@ describe("Helm contract", function () {
     config.loadFromFile(kubeconfig);
     kube = kubeClient(config);
     const { context } = new StepFixture("flip");
-    ctx = { ...context, kube, input: { ...context.input, ...NAME, podTimeoutSeconds: 30 } };
+    ctx = { ...context, kube, input: { ...context.input, ...NAME, replicas: 1, podTimeoutSeconds: 30 } };
     await removed();
     await kube.create("/api/v1/namespaces", {
       apiVersion: "v1",
@@ -153,7 +154,7 @@ describe("Helm contract", function () {
 
   it("shows no drift in what Helm applied, whatever the API server adds, and each field that somebody changed (I39)", async () => {
     const { manifest } = helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!);
-    const seen = await manifestDrift(kube, namespace, manifest);
+    const seen = await compareObjects(ctx, await readRelease(kube, NAME), manifest);
     assert.deepEqual(seen.drift, []);
     // The rehearsal's own way says the same.
     const objects = KubernetesObjectApi.makeApiClient(kube.config);
@@ -171,7 +172,15 @@ describe("Helm contract", function () {
     );
     assert.deepEqual(await detectDrift(objects, manifest, namespace, [], false), []);
     const kinds = new Set(seen.compared.map((object) => object.split(" ")[0]));
-    assert.deepEqual([...kinds].sort(), ["ConfigMap", "PodDisruptionBudget", "Service", "StatefulSet"]);
+    assert.deepEqual([...kinds].sort(), [
+      "ConfigMap",
+      "PodDisruptionBudget",
+      "Role",
+      "RoleBinding",
+      "Service",
+      "ServiceAccount",
+      "StatefulSet",
+    ]);
     const by = { fieldManager: "kubectl-edit" };
     const set = `/apis/apps/v1/namespaces/${namespace}/statefulsets/openbao`;
     const service = `/api/v1/namespaces/${namespace}/services/openbao`;
@@ -179,7 +188,7 @@ describe("Helm contract", function () {
     await kube.mergePatch(set, seconds, by);
     await kube.mergePatch(service, { spec: { publishNotReadyAddresses: false } }, by);
     await kube.remove(`/apis/policy/v1/namespaces/${namespace}/poddisruptionbudgets/openbao`);
-    const { drift } = await manifestDrift(kube, namespace, manifest);
+    const { drift } = await compareObjects(ctx, await readRelease(kube, NAME), manifest);
     assert.deepEqual(drift.map(({ object, field, how }) => `${object} ${field} ${how}`).sort(), [
       "PodDisruptionBudget openbao (all) gone",
       "Service openbao spec.publishNotReadyAddresses gone",
@@ -237,7 +246,7 @@ describe("Helm contract", function () {
     assert.ok(!(await configText()).includes("raft"));
     // What was changed by hand is put right. What the killed upgrade had applied may stay: Helm compares with deployed ones.
     const { manifest } = helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!);
-    const { drift } = await manifestDrift(kube, namespace, manifest);
+    const { drift } = await compareObjects(ctx, await readRelease(kube, NAME), manifest);
     assert.deepEqual(
       drift.filter(({ field }) => !field.endsWith("env[BAO_LOG_LEVEL]")),
       [],
@@ -267,7 +276,7 @@ describe("Helm contract", function () {
 
   it("undoes exactly those edits that this program reports beforehand (F102)", async () => {
     const reported = async (): Promise<string[]> =>
-      (await helmDelivery.undoneEdits(kube, NAME, await readRelease(kube, NAME))).map(placeOf).sort();
+      (await helmDelivery.undoneEdits(kube, NAME, await readRelease(kube, NAME))).edits.map(placeOf).sort();
     assert.deepEqual(await reported(), []);
     const edit = (apiVersion: string, kind: string, name: string, spec: object): Promise<unknown> => {
       const patch = { apiVersion, kind, metadata: { name, namespace, labels: { added: "stays" } }, spec };

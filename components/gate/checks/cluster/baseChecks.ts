@@ -157,7 +157,7 @@ export const baseChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    explains: ["helm-renders-same"],
+    explains: ["helm-renders-same", "pod-revision", "version-target", "immutable-fields"],
     observe:
       "the HelmRelease's Ready condition, generation and observed generation, or the status of Helm's newest revision",
     judge: (state, config) => {

@@ -22,6 +22,7 @@ export const helmChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
+    explains: ["live-edits"],
     observe:
       "the Helm revisions of the release since this program paused it for the cutover, and who created them",
     judge: (state, config) => {

@@ -1,7 +1,17 @@
 import assert from "node:assert/strict";
+import { LAST_APPLIED } from "../../../../components/release/edits/otherAppliers";
 import { ArgocdFixture } from "../../../support/fixtures/argocdFixture";
-import { findingOf, managedBy, TYPE_FIELD, UI, uiService } from "../../../support/fixtures/editedRelease";
+import {
+  findingOf,
+  lastApplied,
+  managedBy,
+  serverSet,
+  TYPE_FIELD,
+  UI,
+  uiService,
+} from "../../../support/fixtures/editedRelease";
 import { APPLICATION } from "../../../support/fixtures/externalFixture";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { helmApplication } from "../../../support/fakes/fakeArgoCd";
 
 const ignoreDifferences = [{ kind: "Service", jsonPointers: ["/spec/type"] }];
@@ -17,8 +27,7 @@ function patched(status: string, spec: object = {}): ArgocdFixture {
 describe("edits that a sync of Argo CD would undo", () => {
   it("takes Git's value from the last client-side apply", async () => {
     const fixture = patched("OutOfSync");
-    const annotations = { "kubectl.kubernetes.io/last-applied-configuration": JSON.stringify(uiService()) };
-    fixture.kube.patch(UI, { metadata: { annotations } });
+    fixture.kube.patch(UI, lastApplied(uiService()));
     assert.match(await findingOf(fixture), /is NodePort, and would become ClusterIP/);
   });
 
@@ -34,6 +43,46 @@ describe("edits that a sync of Argo CD would undo", () => {
     assert.match(await findingOf(patched("Synced", { ignoreDifferences })), /spec.type/);
     const syncPolicy = { syncOptions: ["RespectIgnoreDifferences=true"] };
     assert.equal(await findingOf(patched("OutOfSync", { ignoreDifferences, syncPolicy })), "");
+  });
+
+  for (const [rule, isFound] of [
+    [{ kind: "Service", jsonPointers: ["/spec/clusterIP"] }, false],
+    [{ kind: "Service", jqPathExpressions: [".spec.ports[].nodePort"] }, false],
+    [{ kind: "Service", jqPathExpressions: [".spec.clusterIP, .spec.type"] }, true],
+    [{ kind: "Service", group: "serving.knative.dev", jsonPointers: ["/spec"] }, false],
+    [{ kind: "*", group: "*", managedFieldsManagers: ["kube-controller-manager"] }, false],
+    [{ kind: "*", group: "*", managedFieldsManagers: ["kubectl-patch"] }, true],
+  ] as const)
+    it(`${isFound ? "distrusts" : "trusts"} Synced for the type with the rule ${JSON.stringify(rule)}`, async () => {
+      const fixture = patched("Synced", { ignoreDifferences: [rule] });
+      assert.equal((await findingOf(fixture)) !== "", isFound);
+      fixture.kube.patch(UI, lastApplied(uiService()));
+      assert.equal((await findingOf(fixture)) !== "", isFound);
+    });
+
+  for (const [rule, isFound] of [
+    [{ jsonPointers: ["/spec/template/spec/containers/0/image"] }, true],
+    [{ jsonPointers: ["/spec/template/spec/containers/1/image"] }, false],
+    [{ jqPathExpressions: ['.spec.template.spec.containers[] | select(.name == "openbao") | .image'] }, true],
+    [{ jqPathExpressions: ['.spec.template.spec.containers[] | select(.name == "proxy") | .image'] }, false],
+    [{ jqPathExpressions: [".spec.volumeClaimTemplates[]?.apiVersion"] }, false],
+  ] as const)
+    it(`${isFound ? "distrusts" : "trusts"} Synced for the image with the rule ${JSON.stringify(rule)}`, async () => {
+      const fixture = new ArgocdFixture("pause");
+      const ignoreDifferences = [{ group: "apps", kind: "StatefulSet", ...rule }];
+      fixture.kube.patch(APPLICATION, { spec: { ignoreDifferences } });
+      fixture.kube.put(STATEFUL_SET, serverSet({ image: "mirror/openbao:2.4.0" }));
+      fixture.kube.patch(STATEFUL_SET, lastApplied(serverSet()));
+      assert.equal((await findingOf(fixture)) !== "", isFound);
+    });
+
+  it("does not take the manifest of somebody's kubectl apply for Git's", async () => {
+    const fixture = patched("OutOfSync");
+    const annotation = { "f:metadata": { "f:annotations": { [`f:${LAST_APPLIED}`]: {} } } };
+    fixture.kube
+      .patch(UI, lastApplied(uiService({ type: "NodePort" })))
+      .patch(UI, managedBy("kubectl-client-side-apply", { ...TYPE_FIELD, ...annotation }));
+    assert.match(await findingOf(fixture), /is NodePort, and would become the value in Git/);
   });
 
   it("finds an added field if the sync replaces the object", async () => {

@@ -12,6 +12,7 @@ import {
   UI,
   uiService,
 } from "../../../support/fixtures/editedRelease";
+import { FakeHelm } from "../../../support/fakes/fakeHelm";
 import { HelmFixture } from "../../../support/fixtures/helmFixture";
 import { POD, RELEASE, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 
@@ -19,6 +20,11 @@ const helm = (): HelmFixture => new HelmFixture("stop");
 const NEWER = { image: `${IMAGE}:2.6.2` };
 
 describe("edits that a Helm upgrade would undo", () => {
+  let helmOnPath: FakeHelm;
+  before(() => (helmOnPath = new FakeHelm()));
+  beforeEach(() => helmOnPath.answers({ version: "v4.2.0" }));
+  after(() => helmOnPath.remove());
+
   it("names both values, and keeps the node port with the installed chart", async () => {
     const finding = await findingOf(patchUi(helm()));
     assert.match(finding, /^Service openbao-ui: spec.type is NodePort, and would become ClusterIP\n/);
@@ -104,6 +110,8 @@ describe("edits that a Helm upgrade would undo", () => {
       await findingOf(editSet(helm(), recorded, live, { applyMethod: "ssa" })),
       /nodeSelector.b is 2/,
     );
+    helmOnPath.answers({ version: "v3.19.5" });
+    assert.equal(await findingOf(editSet(helm(), recorded, live, { applyMethod: "ssa" })), "");
   });
 
   it("passes the selector that a killed run has left narrowed", async () => {
@@ -112,15 +120,121 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.equal(await findingOf(fixture), "");
   });
 
-  it("finds an added variable if Flux replaces the objects", async () => {
-    const fixture = editSet(
-      new StepFixture("stop"),
-      serverSet({ env }),
-      serverSet({ env: [...env, { name: "B" }] }),
-    );
-    assert.equal(await findingOf(fixture), "");
-    fixture.kube.patch(RELEASE, { spec: { upgrade: { force: true } } });
-    assert.match(await findingOf(fixture), /env\[B\]/);
+  for (const [applyMethod, upgrade, lost] of [
+    ["csa", {}, ""],
+    ["csa", { force: true }, "env nodeSelector"],
+    ["ssa", { force: true }, "nodeSelector"],
+    ["ssa", { force: true, serverSideApply: "auto" }, "nodeSelector"],
+    ["ssa", { force: true, serverSideApply: "disabled" }, "env nodeSelector"],
+    ["ssa", { serverSideApply: "disabled" }, ""],
+    ["csa", { force: true, serverSideApply: "enabled" }, "nodeSelector"],
+  ] as const)
+    it(`follows Flux's next upgrade after ${applyMethod} with ${JSON.stringify(upgrade)}`, async () => {
+      const fixture = editSet(
+        new StepFixture("stop"),
+        serverSet({ env }, { nodeSelector: { a: "1" } }),
+        serverSet({ env: [...env, { name: "B" }] }, { nodeSelector: { a: "1", b: "2" } }),
+        { applyMethod },
+      );
+      fixture.kube.patch(RELEASE, { spec: { upgrade } });
+      const finding = await findingOf(fixture);
+      assert.equal(["env", "nodeSelector"].filter((part) => finding.includes(`.${part}`)).join(" "), lost);
+    });
+
+  describe("the values that keep an edit", () => {
+    const httpGet = { path: "/v1/sys/health", port: 8200, scheme: "HTTP" };
+    const probed = (recorded: object, live: object): Promise<string> =>
+      findingOf(
+        editSet(
+          helm(),
+          serverSet({ readinessProbe: { httpGet: { ...httpGet, ...recorded } } }),
+          serverSet({ readinessProbe: { httpGet: { ...httpGet, ...recorded, ...live } } }),
+        ),
+      );
+
+    it("are global.tlsDisable for a probe that was patched to HTTPS", async () => {
+      const finding = await probed({}, { scheme: "HTTPS" });
+      assert.match(finding, /global:\s+tlsDisable: false\n.*also changes BAO_ADDR/);
+      assert.doesNotMatch(finding, /readinessProbe:/);
+    });
+
+    for (const [title, recorded, live] of [
+      ["a probe that was patched to HTTP", { scheme: "HTTPS" }, { scheme: "HTTP" }],
+      ["HTTPS on another port than the server's", { port: 8443 }, { scheme: "HTTPS" }],
+      ["a probe's host", { host: "a" }, { host: "b" }],
+    ] as const)
+      it(`do not exist for ${title}`, async () => {
+        const finding = await probed(recorded, live);
+        assert.match(finding, /No Helm value keeps .*discardEdits/s);
+        assert.doesNotMatch(finding, /Add these|keep-edits/);
+      });
+
+    it("are not printed if the release has them already", async () => {
+      const values = { server: { priorityClassName: "high" } };
+      const [recorded, live] = ["low", "high"].map((priorityClassName) =>
+        serverSet({}, { priorityClassName }),
+      );
+      const finding = await findingOf(editSet(helm(), recorded!, live!, { values }));
+      assert.match(finding, /No Helm value keeps .*a post-renderer overrides/);
+      assert.doesNotMatch(finding, /Add these|keep-edits/);
+    });
+
+    it("name the value from which the chart has rendered the log level", async () => {
+      const [info, debug] = ["info", "debug"].map((value) =>
+        serverSet({ env: [{ name: "BAO_LOG_LEVEL", value }] }),
+      );
+      assert.match(await findingOf(editSet(helm(), info!, debug!)), /is debug, .* info\n.*logLevel: debug/s);
+      const values = { server: { extraEnvironmentVars: { BAO_LOG_LEVEL: "info" } } };
+      assert.match(
+        await findingOf(editSet(helm(), info!, debug!, { values })),
+        /Vars:\s+BAO_LOG_LEVEL: debug/,
+      );
+    });
+  });
+
+  describe("a value that may be secret", () => {
+    const variable = (name: string) => (value: string) => serverSet({ env: [{ name, value }] });
+    const PLACES: Readonly<Record<string, (value: string) => object>> = {
+      ...Object.fromEntries(
+        ["BAO_LOG_TOKEN", "BAO_LOG_LEVEL", "app.labels.token", "x.resources"].map((name) => [
+          name,
+          variable(name),
+        ]),
+      ),
+      "a container with a harmless name": (value) =>
+        serverSet({}, { initContainers: [{ name: "a.labels", env: [{ name: "A", value }] }] }),
+      "the attribute of a CSI volume": (value) =>
+        serverSet(
+          {},
+          { volumes: [{ name: "a", csi: { volumeAttributes: { accountName: value, key: value } } }] },
+        ),
+      "the query of a probe": (value) =>
+        serverSet({ readinessProbe: { httpGet: { path: `/v1/sys/health?token=${value}`, port: 8200 } } }),
+    };
+    for (const [title, objectWith] of Object.entries(PLACES))
+      it(`is not shown in ${title}`, async () => {
+        const finding = await findingOf(editSet(helm(), objectWith("hunter1"), objectWith("hunter2")));
+        assert.match(finding, /a hidden text/);
+        assert.doesNotMatch(finding, /hunter/);
+      });
+
+    it("is not shown in the private key of a Route", async () => {
+      const route = { apiVersion: "route.openshift.io/v1", kind: "Route", metadata: { name: "openbao" } };
+      const fixture = recordObject(
+        helm(),
+        { ...route, spec: { tls: { key: "hunter1" } } },
+        { applyMethod: "ssa" },
+      );
+      const path = "/apis/route.openshift.io/v1/namespaces/openbao/routes/openbao";
+      fixture.kube.put(path, { ...route, spec: { tls: { key: "hunter2" } } });
+      assert.match(await findingOf(fixture), /^(?!.*hunter).*spec.tls.key is a hidden text/s);
+    });
+
+    it("is not shown if a webhook quotes it", async () => {
+      const fixture = editSet(helm(), variable("A")("hunter1"), variable("A")("hunter2"));
+      fixture.kube.fail("mergePatch", STATEFUL_SET, 422, "hunter1 must not replace hunter2");
+      assert.match(await findingOf(fixture), /^(?!.*hunter).*must not replace/s);
+    });
   });
 
   it("finds a deleted object, and passes one that the user may not read", async () => {

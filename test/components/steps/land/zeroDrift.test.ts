@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { findingOf, giveUp } from "../../../support/fixtures/editedRelease";
 import { PAUSED_ANNOTATION } from "../../../../components/release/release";
 import { driftBeforeResume } from "../../../../components/steps/land/landingPods";
 import { managedBy } from "../../../support/fakes/fakeFields";
@@ -41,7 +42,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
     );
     assert.equal(observed["ranAgain"], true);
     assert.equal((observed["objects"] as string[]).length, 5);
-    assert.deepEqual(observed["notCompared"], ["ServiceAccount openbao"]);
+    assert.deepEqual(observed["notCompared"], ["ClusterRoleBinding openbao"]);
     const writes = landed.kube.writesBesideJournal();
     assert.deepEqual(
       writes.map(({ path }) => path),
@@ -248,6 +249,26 @@ describe("the proof that what was landed is what runs (I39)", () => {
   });
 
   describe("live objects against Helm's manifest (I39)", () => {
+    function addVariables(): void {
+      const withAnnotation = "  template:\n    metadata: { annotations: { restartedAt: never } }\n";
+      landed.helm({ manifest: MANIFEST.replace("  template:\n", withAnnotation) });
+      for (const [manager, name, value] of [
+        ["kubectl-set", "BAO_LOG_LEVEL", "trace"],
+        ["Reloader", "STAKATER_OPENBAO_CONFIG_CONFIGMAP", "ab12".repeat(10)],
+      ] as const) {
+        const container = { 'k:{"name":"openbao"}': { "f:env": { [`k:{"name":"${name}"}`]: {} } } };
+        const fieldsV1 = { "f:spec": { "f:template": { "f:spec": { "f:containers": container } } } };
+        landed.edit(
+          STATEFUL_SET,
+          ({ spec }) => {
+            (containerOf(spec)["env"] as object[]).unshift({ name, value });
+            Object.assign(spec["template"]!, { metadata: { annotations: { restartedAt: AT } } });
+          },
+          { manager, operation: "Update", time: AT, fieldsV1 },
+        );
+      }
+    }
+
     it("names a changed field of a container, by its name, and who else wrote the object", async () => {
       const path = ["spec", "template", "spec", "containers"];
       landed.edit(
@@ -266,32 +287,42 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("names an added variable, a missing rule and a gone object; each in one refusal", async () => {
+    it("names a changed variable, a missing rule and a gone object; each in one refusal", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => {
-        (containerOf(spec)["env"] as object[]).push({ name: "MORE", value: CANARY });
+        (containerOf(spec)["env"] as object[])[1] = { name: "EMPTY", value: CANARY };
       });
       landed.edit(POLICY, ({ spec }) => Object.assign(spec, { ingress: [{ ports: [{ port: 8200 }] }] }));
       landed.kube.drop(BUDGET);
       await landed.refused(
-        /containers\[openbao\]\.env\[MORE\] \(added\)/,
+        /containers\[openbao\]\.env\[EMPTY\]\.value \(different\)/,
         /NetworkPolicy openbao spec\.ingress\[0\]\.ports\[1\] \(gone\)/,
         /PodDisruptionBudget openbao \(all\) \(gone\)/,
       );
     });
 
-    it("ignores the checksum and timestamp of a controller such as Reloader, but no variable beside them", async () => {
-      const withAnnotation = "  template:\n    metadata: { annotations: { restartedAt: never } }\n";
-      const add = (name: string, value: string) =>
-        landed.edit(STATEFUL_SET, ({ spec }) => {
-          (containerOf(spec)["env"] as object[]).unshift({ name, value });
-          Object.assign(spec["template"]!, { metadata: { annotations: { restartedAt: AT } } });
-        });
-      landed.helm({ manifest: MANIFEST.replace("  template:\n", withAnnotation) });
-      const marked = add("STAKATER_OPENBAO_CONFIG_CONFIGMAP", "ab12".repeat(10)).kube.peek(STATEFUL_SET)!;
-      add("BAO_LOG_LEVEL", "trace");
-      await landed.refused(/made permanent: StatefulSet openbao \S+env\[BAO_LOG_LEVEL\] \(added\)\. /);
-      landed.kube.put(STATEFUL_SET, marked);
+    it("accepts an added variable that every upgrade keeps, and the marks of Reloader beside it", async () => {
+      addVariables();
       assert.equal((await landed.run()).observed["differ"], 0);
+    });
+
+    it("names that variable, and its own manager only, if the upgrade replaces the objects", async () => {
+      addVariables();
+      landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { upgrade: { force: true } }));
+      await landed.refused(
+        /env\[BAO_LOG_LEVEL\] \(added, by kubectl-set \(/,
+        /^(?!.*(?:Reloader|STAKATER))/s,
+      );
+    });
+
+    it("accepts an edit that the user has given up", async () => {
+      landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
+      giveUp(landed.fixture, await findingOf(landed.fixture));
+      assert.equal((await landed.run()).observed["differ"], 0);
+    });
+
+    it("names a manifest with which the next upgrade would remove the followers", async () => {
+      landed.helm({ manifest: MANIFEST.replace("replicas: 3", "replicas: 1") });
+      await landed.refused(/StatefulSet openbao spec\.replicas \(different\)/);
     });
 
     it("does not refuse again what step resume has reported before the point of no return", async () => {
@@ -306,7 +337,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["differ"], 1);
     });
 
-    it("names once what an admission webhook puts there each time: told, the next run takes it as it is", async () => {
+    it("names an edit once: told, the next run takes it as it is", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
       const error = await rejection(landed.run());
       const why = error.message;

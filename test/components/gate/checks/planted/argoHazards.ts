@@ -39,6 +39,8 @@ export const argoHazards: readonly PlantedHazard[] = [
         APPLICATION,
         application({ automated: {} }, { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] }),
       ),
+    // It warns that Argo CD keeps no Helm record to compare with.
+    beside: ["live-edits"],
     found: /ApplicationSet argocd\/platform would turn the automated sync of argocd\/openbao on again/,
   },
 ];

@@ -41,8 +41,10 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), []);
   });
 
-  it("are those of the first run after a slow merge", async () => {
-    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), []);
+  it("are those of the first run after a slow merge, except the one of what an apply would undo", async () => {
+    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), [
+      "live-edits NONE",
+    ]);
   });
 
   it("find that the merged values have created no Service for the leader", async () => {

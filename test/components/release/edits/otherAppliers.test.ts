@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { externalDelivery } from "../../../../components/release/external/externalDelivery";
+import { readRelease } from "../../../../components/release/releaseReader";
+import { findingOf, lastApplied, patchUi } from "../../../support/fixtures/editedRelease";
+import { ExternalFixture } from "../../../support/fixtures/externalFixture";
+import { revisionPath } from "../../../support/fixtures/helmRelease";
+import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+
+const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
+const BOTH = [STATEFUL_SET, CONFIG_MAP];
+const OF_HELM = { metadata: { annotations: { "meta.helm.sh/release-name": "openbao" } } };
+const [BEFORE, UPGRADE, AFTER] = ["01", "02", "03"].map((day) => `2026-11-${day}T00:00:00Z`);
+
+/** Helm has installed the release, the UI's Service is edited, and this manager has applied these objects. */
+function applied(manager: string, paths: readonly string[], time = AFTER): ExternalFixture {
+  const fixture = patchUi(new ExternalFixture("pause"));
+  fixture.rendered("file").kube.patch(STATEFUL_SET, OF_HELM);
+  fixture.kube.patch(revisionPath(4), { metadata: { creationTimestamp: UPGRADE } });
+  for (const path of paths)
+    fixture.kube.patch(path, { metadata: { managedFields: [{ manager, time, fieldsV1: {} }] } });
+  return fixture;
+}
+
+describe("Helm's record with delivery external", () => {
+  for (const manager of [
+    "kubectl-client-side-apply",
+    "kubectl",
+    "kustomize-controller",
+    "pulumi-kubernetes-1",
+  ]) {
+    it(`still counts after ${manager} has applied one object`, async () =>
+      assert.match(await findingOf(applied(manager, [STATEFUL_SET])), /is NodePort/));
+
+    it(`is out of date after ${manager} has applied the chart, and the result says so`, async () => {
+      const { kube, context } = applied(manager, BOTH);
+      const release = await readRelease(kube, context.input);
+      const { edits, whyNot = "" } = await externalDelivery.undoneEdits(kube, context.input, release);
+      assert.deepEqual(edits, []);
+      assert.match(whyNot, new RegExp(`out of date, because ${manager} has applied`));
+    });
+  }
+
+  it("counts if Helm has taken the objects over from such a tool", async () =>
+    assert.match(await findingOf(applied("kubectl", BOTH, BEFORE)), /is NodePort/));
+
+  it("still counts after somebody has saved all objects to a file, and applied that", async () => {
+    const fixture = applied("kubectl-client-side-apply", BOTH);
+    for (const path of BOTH) fixture.kube.patch(path, lastApplied(OF_HELM));
+    assert.match(await findingOf(fixture), /is NodePort/);
+  });
+});
