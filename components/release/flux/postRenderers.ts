@@ -2,6 +2,7 @@
 import { parseAllDocuments } from "yaml";
 import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { selectorMatchesLabels } from "../../cluster/selector";
 import type { FixedField } from "../delivery";
 import { GO_YAML } from "../values/goYaml";
 import type { HelmRelease } from "./helmRelease";
@@ -55,7 +56,7 @@ function valueOfOperation(operation: unknown, path: readonly (string | number)[]
     : undefined;
 }
 
-/** A target that this function cannot evaluate selects nothing. Helm's record shows the effect of such a patch later. */
+/** The names in a target are regular expressions. One that JavaScript cannot compile selects nothing. */
 function selects(target: unknown, object: KubeObject): boolean {
   const [version = "", group = ""] = (object.apiVersion ?? "").split("/").reverse();
   const { kind = "", metadata } = object;
@@ -75,10 +76,14 @@ function matches(pattern: string | undefined, name: string): boolean {
   }
 }
 
+/** Evaluates a selector in the syntax of kubectl, such as `app=bao,tier in (a,b)`. */
 function hasAll(selector: string | undefined, labels: Readonly<Record<string, string>>): boolean {
-  if (!selector) return true;
-  return selector.split(",").every((term) => {
-    const [key = "", value] = term.trim().split(/ ?==? ?/);
-    return Object.hasOwn(labels, key) && (value === undefined || labels[key] === value);
+  const terms = (selector ?? "").match(/(?:[^,(]|\([^)]*\))+/g) ?? [];
+  const matchExpressions = terms.map((term) => {
+    const [, not, key, sign, rest = ""] = /^ *(!?)([\w./-]+) *(!=|==?|notin|in)?(.*)$/.exec(term) ?? [];
+    const isNegated = not === "!" || sign === "!=" || sign === "notin";
+    const [present, absent] = sign === undefined ? ["Exists", "DoesNotExist"] : ["In", "NotIn"];
+    return { key, operator: isNegated ? absent : present, values: rest.match(/[\w.-]+/g) ?? [""] };
   });
+  return selectorMatchesLabels({ matchExpressions }, labels);
 }

@@ -54,6 +54,7 @@ describe("a post-renderer of a HelmRelease, before the cutover", () => {
       serverSet(),
       /1 replica/,
     ],
+    ["a selector with sets", { labelSelector: "app in (a, bao), !tier, tier!=b" }, ONE_REPLICA, /1 replica/],
     ["a fixed server config", undefined, configMap("file"), /with file storage, expected Raft/],
     [
       "a replaced list of variables",
