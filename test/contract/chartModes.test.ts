@@ -12,7 +12,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { serverObjects } from "../../components/release/argocd/serverObjects";
 import { placeOf } from "../../components/release/edits/edit";
 import { unplannedChanges } from "../../components/release/edits/unplannedChanges";
-import { objectsOf } from "../../components/release/record/manifestDrift";
+import { objectsOf } from "../../components/release/record/manifestObjects";
 import { merged } from "../../components/release/values/mergeValues";
 import { raftLayer } from "../../components/release/values/raftLayer";
 import { replicasLayer, SERVICE_VALUES } from "../../components/release/values/serviceValues";

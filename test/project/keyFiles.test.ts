@@ -29,7 +29,7 @@ const KEY_ENDPOINT =
 const SECRETS_PATH = /^Secret$|(?<!\/run)(^|\/)secrets(\/|$)/;
 /** The modules whose exports take or return a release's record or manifest. */
 const HELM_RECORD_MODULE =
-  /\/(record\/(helmRecord|appliedByHelm|manifestDrift|manifestParts)|helm\/helmUpgrade)$/;
+  /\/(record\/(helmRecord|appliedByHelm|manifestObjects|manifestParts)|helm\/helmUpgrade)$/;
 const KEY_PATHS = ["keyFile", "tokenFile", "keepKeyIn"];
 
 /** The files that address Secrets, or open files and know the path of a key file, and why they get no key. */

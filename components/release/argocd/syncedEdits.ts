@@ -16,7 +16,7 @@ import {
 import { liveServerObjects } from "../edits/liveObject";
 import { objectEdits } from "../edits/objectEdits";
 import { LAST_APPLIED, lastApplied } from "../edits/otherAppliers";
-import { contentOf } from "../record/manifestDrift";
+import { contentOf } from "../record/manifestObjects";
 import type { ReleaseName } from "../release";
 import { mayCover, rulesFor } from "./ignoredDifferences";
 import { readPin } from "./pinnedRelease";

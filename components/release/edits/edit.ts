@@ -3,7 +3,7 @@ import { nameOf } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { fieldChanges, type FieldChange } from "../record/fieldDrift";
-import { contentOf } from "../record/manifestDrift";
+import { contentOf } from "../record/manifestObjects";
 import { ACTIVE_LABEL } from "../values/raftObjects";
 
 /** A field that applying the chart changes from `live` to `wanted`. The field is empty if it is the whole object. */

@@ -3,7 +3,7 @@ import { managersAt, managersOf } from "../../cluster/fieldOwners";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
-import { contentOf } from "../record/manifestDrift";
+import { contentOf } from "../record/manifestObjects";
 import { exactPatch } from "../values/originalValues";
 import { afterApply, type ApplyMethod } from "./afterApply";
 import { hiddenTexts } from "./describeEdit";

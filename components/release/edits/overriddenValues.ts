@@ -11,7 +11,7 @@ import { deliveryOf } from "../deliveryOf";
 import { storageTypeIn } from "../liveRelease";
 import { appliedByHelm } from "../record/appliedByHelm";
 import type { HelmRecord } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestDrift";
+import { objectsOf } from "../record/manifestObjects";
 import { dependencyWith } from "../record/manifestParts";
 import { wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
 

@@ -12,7 +12,7 @@ import {
   type HelmRecord,
   type HelmRevision,
 } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestDrift";
+import { objectsOf } from "../record/manifestObjects";
 import { effectiveValues, helmReleaseOf, type Release, type ReleaseName } from "../release";
 import type { ApplyMethod } from "./afterApply";
 import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit } from "./edit";

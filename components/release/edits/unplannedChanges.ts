@@ -1,7 +1,7 @@
 // Compares the server's objects before and after an apply whose manifest this program cannot see.
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { contentOf } from "../record/manifestDrift";
+import { contentOf } from "../record/manifestObjects";
 import type { ReleaseName } from "../release";
 import { nodeIdPatch, raftForm } from "../values/raftObjects";
 import { CONFIG_FIELD, editsBetween, isSetByHand, overlaps, wholeObject, type Edit } from "./edit";

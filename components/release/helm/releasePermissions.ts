@@ -2,7 +2,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { plainRelease } from "../record/helmName";
 import { deployedOf, helmRecord, helmRevisions } from "../record/helmRecord";
-import { objectsOf } from "../record/manifestDrift";
+import { objectsOf } from "../record/manifestObjects";
 import { CLUSTER, type KubePermission } from "../../cluster/permission";
 import type { ReleaseName } from "../release";
 

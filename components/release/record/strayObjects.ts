@@ -12,7 +12,7 @@ import { helmOwnerOf, recordedRelease } from "./helmName";
 import { deployedOf, helmRecord, helmRevisions, type HelmRevision } from "./helmRecord";
 import { wantsRaft, helmReleaseOf } from "../release";
 import { readRelease } from "../releaseReader";
-import { objectsOf } from "./manifestDrift";
+import { objectsOf } from "./manifestObjects";
 import { exactPatch } from "../values/originalValues";
 import { addedObjects } from "../values/addedObjects";
 import { NODE_ID, nodeIdPatch } from "../values/raftObjects";

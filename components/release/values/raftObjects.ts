@@ -12,7 +12,7 @@ import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { record } from "../../openbao/openBaoStatus";
 import type { HelmRecord } from "../record/helmRecord";
 import { renderManifest } from "../helm/helmUpgrade";
-import { objectsOf } from "../record/manifestDrift";
+import { objectsOf } from "../record/manifestObjects";
 import { exactPatch } from "./originalValues";
 import { raftLayer } from "./raftLayer";
 import type { HelmTarget } from "../helm/runHelm";

@@ -7,7 +7,7 @@ import { titleOf, type Edit } from "../../release/edits/edit";
 import { isGivenUp } from "../../release/edits/lostEdits";
 import { isChartApplier } from "../../release/edits/objectEdits";
 import type { Drift } from "../../release/landing";
-import { objectsOf } from "../../release/record/manifestDrift";
+import { objectsOf } from "../../release/record/manifestObjects";
 import type { Release } from "../../release/release";
 import type { StepContext } from "../../run/step";
 

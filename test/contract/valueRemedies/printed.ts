@@ -13,7 +13,7 @@ import { enlargeTemplates } from "../../../components/gate/checks/storage/claimS
 import { editsBetween } from "../../../components/release/edits/edit";
 import { judgeEdits } from "../../../components/release/edits/lostEdits";
 import { fluxRelease } from "../../../components/release/flux/helmRelease";
-import { contentOf } from "../../../components/release/record/manifestDrift";
+import { contentOf } from "../../../components/release/record/manifestObjects";
 
 export interface PrintedRemedy {
   /** The file that prints the values, relative to components/gate. */

@@ -17,7 +17,7 @@ import {
   REVISION_LABEL,
 } from "../../../components/release/record/helmRecord";
 import { compareObjects } from "../../../components/steps/land/objectDrift";
-import { contentOf } from "../../../components/release/record/manifestDrift";
+import { contentOf } from "../../../components/release/record/manifestObjects";
 import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
 import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";

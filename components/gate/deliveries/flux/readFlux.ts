@@ -14,7 +14,7 @@ import { nameOf, listAt, textAt, at, booleanAt, labelsAt } from "../../../cluste
 import { clean } from "../../../text/text";
 import { appliedByHelm } from "../../../release/record/appliedByHelm";
 import { manifestParts } from "../../../release/record/manifestParts";
-import { objectsOf } from "../../../release/record/manifestDrift";
+import { objectsOf } from "../../../release/record/manifestObjects";
 
 const MAX_OWNERS = 6;
 

@@ -4,7 +4,7 @@ import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../text/text";
 import { appliedByHelm } from "../../../release/record/appliedByHelm";
-import { objectsOf } from "../../../release/record/manifestDrift";
+import { objectsOf } from "../../../release/record/manifestObjects";
 import { findRelease } from "../../../release/releaseReader";
 import { mapObserved, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
