@@ -14,18 +14,24 @@ const CORDON: TaintView = { key: "node.kubernetes.io/unschedulable", value: "", 
 
 /** Returns why a node does not take a pod of the StatefulSet, as words that follow the node's name. */
 export function whyUnfit(set: StatefulSetView, node: NodeView): string | undefined {
-  const repels = (taint: TaintView): boolean =>
-    !isSoft(taint) && !set.tolerations.some((one) => tolerates(one, taint));
   if (!node.ready) return "is not ready";
-  if (node.unschedulable && repels(CORDON)) return CORDONED;
-  const taint = node.taints.find(repels);
+  if (node.unschedulable && repels(CORDON, set)) return CORDONED;
+  const taint = repellingTaint(set, node);
   if (taint !== undefined)
     return `has the taint ${taint.key}:${taint.effect}, which the pod does not tolerate`;
-  const isChosen =
+  return isChosenBy(set, node) ? undefined : "does not match the pod's nodeSelector or node affinity";
+}
+
+export function isChosenBy(set: StatefulSetView, node: NodeView): boolean {
+  return (
     matches(set.nodeSelector, node.labels) &&
     (set.nodeName ?? node.name) === node.name &&
-    isSelected(set.nodeTerms, node);
-  return isChosen ? undefined : "does not match the pod's nodeSelector or node affinity";
+    isSelected(set.nodeTerms, node)
+  );
+}
+
+export function repellingTaint(set: StatefulSetView, node: NodeView): TaintView | undefined {
+  return node.taints.find((taint) => repels(taint, set));
 }
 
 /**
@@ -52,8 +58,8 @@ export function countTopologyDomains(key: string, nodes: readonly NodeView[]) {
   };
 }
 
-function isSoft(taint: TaintView): boolean {
-  return taint.effect === "PreferNoSchedule";
+function repels(taint: TaintView, { tolerations }: StatefulSetView): boolean {
+  return taint.effect !== "PreferNoSchedule" && !tolerations.some((one) => tolerates(one, taint));
 }
 
 function tolerates(toleration: TolerationView, taint: TaintView): boolean {

@@ -4,7 +4,7 @@ import { migrationMethod } from "../config/migrationMethod";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS } from "../config/keyConfig";
 import { raftTiming } from "../config/raftClusterConfig";
 import { inputFromPlan } from "./plan";
-import { comparingInput, successorInput, type WrittenInput } from "./stepInput";
+import { comparingInput, FOLLOWER_NODES_CHECK, successorInput, type WrittenInput } from "./stepInput";
 import type { PlanStage } from "./stepRecord";
 import { DEFAULT_DELIVERY } from "../config/deliveryConfig";
 
@@ -70,5 +70,7 @@ export function stepInput(step: string, config: MigrationConfig, stage: PlanStag
     ...(APPLYING.test(step) && config.discardEdits.length > 0 && { discardEdits: config.discardEdits }),
     ...inputFromPlan(step, config),
     ...(PROVING.test(step) && successorInput(config)),
+    ...(step === "pause" &&
+      config.waivers.some(({ check }) => check === FOLLOWER_NODES_CHECK) && { followerNodesWaived: true }),
   };
 }

@@ -31,6 +31,9 @@ export const NEXT_POD_CHECK = "server-pod-admitted";
 /** The id of the gate's check that the server's next pod can start, which the steps repeat with a test pod. */
 export const NEXT_START_CHECK = "next-pod-starts";
 
+/** The id of the gate's check that the followers have nodes, which step pause repeats with test pods. */
+export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
+
 const schema = z.strictObject({
   step: z.string(),
   context: z.string().optional(),
@@ -99,6 +102,8 @@ const schema = z.strictObject({
   nextPodWaived: z.boolean().optional(),
   /** The same for the check that the next pod can start. */
   nextStartWaived: z.boolean().optional(),
+  /** The same for the check that the followers have nodes. Set only for step pause. */
+  followerNodesWaived: z.boolean().optional(),
   /** The ids of the edits that may be undone. Set only for the steps that lead to an apply of the chart. */
   discardEdits: z.array(z.string()).optional(),
   /** The names of the Helm values to set to false. Set only for step service-values. */

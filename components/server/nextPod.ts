@@ -13,7 +13,7 @@ export const NEXT_POD_REMEDY =
 /** Builds the pod that the StatefulSet controller would create for `ordinal`. */
 export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObject {
   const { template, serviceName, volumeClaimTemplates = [] } = set.spec ?? {};
-  const { name: owner = "", uid } = set.metadata ?? {};
+  const { name: owner = "", namespace, uid } = set.metadata ?? {};
   const name = `${owner}-${ordinal}`;
   const claims = volumeClaimTemplates.map((one) => one.metadata?.name ?? "");
   const volumes: V1Volume[] = [
@@ -21,7 +21,9 @@ export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObjec
     ...(template?.spec?.volumes ?? []).filter((volume) => !claims.includes(volume.name)),
   ];
   const { labels, annotations } = template?.metadata ?? {};
+  const revision = set.status?.updateRevision;
   const identity = {
+    ...(revision !== undefined && { "controller-revision-hash": revision }),
     "statefulset.kubernetes.io/pod-name": name,
     "apps.kubernetes.io/pod-index": `${ordinal}`,
   };
@@ -30,6 +32,7 @@ export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObjec
     kind: "Pod",
     metadata: {
       name,
+      ...(namespace !== undefined && { namespace }),
       labels: { ...labels, ...identity },
       ...(annotations && { annotations }),
       ...(uid !== undefined && {
@@ -44,6 +47,13 @@ export function podOfSet(set: V1StatefulSet, ordinal: number): V1Pod & KubeObjec
       volumes,
     },
   };
+}
+
+/** Admission control turns a PriorityClass into a number. Without a dry run, a running pod of that class shows it. */
+export function withPriorityOf(running: V1Pod | undefined, pod: V1Pod): V1Pod {
+  const { priority, preemptionPolicy, priorityClassName } = running?.spec ?? {};
+  if (pod.spec === undefined || pod.spec.priorityClassName !== priorityClassName) return pod;
+  return { ...pod, spec: { priority, preemptionPolicy, ...pod.spec } };
 }
 
 /**

@@ -16,6 +16,7 @@ import type { OutageDriver } from "../run/outageNotice";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { findPod, readStatefulSet } from "./serverPods";
+import { podNames } from "./serverState";
 import { examineSuccessor } from "./successor/examine";
 
 type Pod = V1Pod & KubeObject;
@@ -47,7 +48,7 @@ export async function holdVolumes(ctx: StepContext, driver: OutageDriver): Promi
     ]);
     const volumes = attached.filter((one) => claimUse(server?.spec, claimOf(ctx, one)));
     if (server === undefined || volumes.length === 0 || (await isHolding())) return;
-    const { sameNode } = await examineSuccessor(kube, input.namespace, set, 0, server);
+    const { sameNode } = await examineSuccessor(kube, input.namespace, set, 0, server, podNames(set));
     if (sameNode === undefined) return;
     const settings = { jobImage: input.jobImage, jobResources: await probeResources(kube, input, set) };
     await removeJob(kube, input.namespace, HOLDER);

@@ -30,8 +30,9 @@ import { readServers, type ServerAnswers, type ServerClients } from "./server/re
 import type { ServerRevision } from "./server/readRevisions";
 import type { PeerLogs } from "./server/readPeerLogs";
 import { readSymptoms, type Elections, type NextPodView } from "./server/readSymptoms";
-import { readSuccessors } from "./server/readSuccessors";
+import { readSuccessors, readUnplacedFollower } from "./server/readSuccessors";
 import type { Findings } from "../../server/successor/findings";
+import type { UnplacedFollower } from "../../server/successor/followerPlaces";
 import type { PodTrouble } from "../../server/podTrouble";
 import type { TokenView } from "./server/readOpenBao";
 import type { PolicySubjects, PolicyView } from "./raft/readPolicies";
@@ -130,6 +131,8 @@ export interface ClusterState extends FluxState {
   readonly nextPod: Observed<NextPodView>;
   /** What would keep the servers' next pods from starting, and what cannot be proven about them. */
   readonly successors: Observed<Findings>;
+  /** The first follower that spread constraints or anti-affinity would keep from every node. */
+  readonly unplacedFollower: Observed<UnplacedFollower | undefined>;
   readonly token: Observed<TokenView>;
   /**
    * The secrets engines that have leases. Read only if stage harden will revoke the root token and
@@ -290,6 +293,7 @@ export async function readClusterState(
     ...readSymptoms(reader, { ...cluster, servers: servers.servers, journal: cluster.parts.journal }),
     admission,
     successors: readSuccessors(reader, cluster),
+    unplacedFollower: readUnplacedFollower(reader, cluster, nodes.parts.nodes),
     backupTools: readBackupTools(reader, cluster, claimObjects),
     settings: reader.read(`the ConfigMap ${SETTINGS_NAME}`, (kube) => readSettings(kube, config.namespace)),
     unsealers: readUnsealers(reader, cluster.set),

@@ -16,7 +16,7 @@ type Amounts = Readonly<Record<string, string | undefined>>;
 
 /** The requests are small, because a Job must fit on the server's node, beside the server. */
 const REQUESTS = { cpu: "10m", memory: "32Mi" };
-const PROBE_LIMITS = { cpu: "200m", memory: "128Mi" };
+export const PROBE_LIMITS = { cpu: "200m", memory: "128Mi" };
 
 /**
  * Returns the settings with `jobResources` completed as far as a quota requires it. The limits are the server's,

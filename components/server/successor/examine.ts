@@ -1,14 +1,15 @@
 // The part of the proof of a server's next pod that changes nothing, so that a preview can run it, too.
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { dryRun } from "../../cluster/dryRun";
+import { nameOf } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { podNeeds, quotaView, shortages, type QuotaView } from "../../cluster/quota";
 import { helperContainers } from "../../jobs/trialContainers";
 import { kubectl } from "../../config/commands";
 import { ifForbidden } from "../../release/ifForbidden";
-import { podOfSet } from "../nextPod";
+import { podOfSet, withPriorityOf } from "../nextPod";
 import { combine, problem, PROVEN, type Findings } from "./findings";
-import { readPlacement, type Placement } from "./placement";
+import { readPlacement, readSurroundings, type Placement } from "./placement";
 import { lookUpReferences, referencesOf } from "./references";
 
 /** The pod that will take the place of a running server's pod, and what is known about its start. */
@@ -16,32 +17,50 @@ export interface Successor extends Placement {
   /** The pod with the defaults and injections of admission control, as far as a dry run shows them. */
   readonly pod: V1Pod;
   readonly running: V1Pod | undefined;
+  /** The server pods that will be gone when the next pod is scheduled. */
+  readonly replaced: readonly V1Pod[];
+  readonly hasQuota: boolean;
 }
 
+/** @param alsoStopped the servers that are stopped at the same time */
 export async function examineSuccessor(
   kube: KubeReader,
   namespace: string,
   set: V1StatefulSet,
   ordinal: number,
   running: V1Pod | undefined,
+  alsoStopped: readonly string[] = [],
 ): Promise<Successor> {
   const planned = podOfSet(set, ordinal);
   // Under the name of the running pod, the API server would answer with a conflict, and not with the pod.
   const object = { ...planned, metadata: { ...planned.metadata, name: `${planned.metadata?.name}-next` } };
-  const [{ stored }, quotas] = await Promise.all([
+  const [{ stored }, quotas, { nodes, pods }] = await Promise.all([
     dryRun(kube, namespace, { object }),
     kube.list(`/api/v1/namespaces/${namespace}/resourcequotas`).catch(ifForbidden([])),
+    readSurroundings(kube, namespace),
   ]);
-  const pod = { ...planned, spec: (stored as V1Pod | undefined)?.spec ?? planned.spec };
+  const pod = withPriorityOf(running, {
+    ...planned,
+    spec: (stored as V1Pod | undefined)?.spec ?? planned.spec,
+  });
   // A webhook may refer to an object that it creates for each pod, but not in a dry run.
   const lasting = new Set(
     [planned, running].flatMap((one) => referencesOf(one?.spec)).map(({ name }) => name),
   );
   const references = referencesOf(pod.spec).filter(({ name }) => lasting.has(name));
   const found = await lookUpReferences(kube, namespace, references);
-  const placement = await readPlacement(kube, pod, running?.spec?.nodeName, found.volumes);
+  const replaced = pods.filter((one) => [nameOf(pod), ...alsoStopped].includes(nameOf(one)));
+  const around = { nodes, pods: pods.filter((one) => !replaced.includes(one)) };
+  const placement = await readPlacement(kube, pod, around, running?.spec?.nodeName, found.volumes);
   const room = judgeQuotas(quotas.map(quotaView), pod, running);
-  return { ...placement, ...combine([found, placement, room]), pod, running };
+  return {
+    ...placement,
+    ...combine([found, placement, room]),
+    pod,
+    running,
+    replaced,
+    hasQuota: quotas.length > 0,
+  };
 }
 
 /** Names the containers of which the proof shows only that Kubernetes can create them. */

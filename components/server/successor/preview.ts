@@ -12,20 +12,26 @@ import { buildTestPod, testPlaces } from "./testPod";
 /**
  * Returns what the user must know about the successors of these pods before agreeing to a stop: the problems that can be
  * found without a test pod, and all that the proof will leave open. It changes nothing.
+ * @param alsoStopped the servers that are stopped at the same time
  */
 export async function previewSuccessors(
   kube: KubeReader,
   settings: Pick<StepInput, "namespace" | "release" | "jobResources">,
   set: V1StatefulSet,
   pods: readonly V1Pod[],
+  alsoStopped: readonly string[] = [],
 ): Promise<Findings> {
   const { namespace, release } = settings;
   const [resources, ...successors] = await Promise.all([
     probeResources(kube, settings, set),
-    ...pods.map((pod) => examineSuccessor(kube, namespace, set, ordinalOf(nameOf(pod), release) ?? 0, pod)),
+    ...pods.map((pod) =>
+      examineSuccessor(kube, namespace, set, ordinalOf(nameOf(pod), release) ?? 0, pod, alsoStopped),
+    ),
   ]);
   const [first] = successors;
-  const place = first && testPlaces(first, [nameOf(first.pod)])[0];
-  const untested = place && (await whyTestCannotRun(kube, namespace, buildTestPod(first, place, resources)));
+  const place = first && testPlaces(first)[0];
+  const untested =
+    place &&
+    (await whyTestCannotRun(kube, namespace, buildTestPod(first, place, resources), nameOf(first.pod)));
   return combine([...successors, untested ?? PROVEN, ...successors.flatMap(untriedContainers).map(unproven)]);
 }

@@ -14,7 +14,7 @@ import { findPod, isServerRunning, readStatefulSet } from "../serverPods";
 import { BUSY_SECONDS, podNames } from "../serverState";
 import { examineSuccessor } from "./examine";
 import { combine, summarize, type Findings } from "./findings";
-import { runStartTest } from "./startTest";
+import { runStartTests } from "./startTest";
 
 /**
  * Proves the next pod of each of these servers, which are replaced one at a time. A server that is sealed or down is
@@ -68,16 +68,12 @@ async function prove(
         set,
         ordinalOf(pod, input.release) ?? 0,
         await findPod(ctx, pod),
+        alsoStopped,
       ),
     ),
   ]);
   const isHopeless = successors.some(({ problems }) => problems.length > 0);
-  const tests = (isHopeless ? [] : successors).map((one, n) =>
-    runStartTest(ctx, one, [...new Set([pods[n]!, ...alsoStopped])], resources),
-  );
-  // Each test removes its pod, so an error in one must not end the process before the others.
-  await Promise.allSettled(tests);
-  const tested = combine(await Promise.all(tests));
+  const tested = combine(isHopeless ? [] : await runStartTests(ctx, successors, resources));
   for (const clause of tested.unproven) ctx.log(`Warning: it is not proven ${clause}.`);
   refuseProblems(combine([...successors, tested]));
 }

@@ -1,43 +1,49 @@
-// Lets the scheduler and a kubelet answer whether a server's next pod can start, with a pod that runs nothing (testPod.ts).
-import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
+// Lets the scheduler and a kubelet answer whether a server's pod can start, with a pod that runs nothing (testPod.ts).
+import type { V1Pod } from "@kubernetes/client-node";
 import { dryRun } from "../../cluster/dryRun";
 import { nameOf } from "../../cluster/fields";
-import { removeIfExists, type KubeReader } from "../../cluster/kubeClient";
+import { KubeError, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
-import { kubectl } from "../../config/commands";
 import type { Resources } from "../../jobs/probePods";
-import { isTimeout, withWarnings } from "../../jobs/start/podStart";
-import { redactLine } from "../../jobs/start/podWarnings";
+import { isTimeout } from "../../jobs/start/podStart";
+import { readPodWarnings, redactLine } from "../../jobs/start/podWarnings";
 import { logProgress, type StepContext } from "../../run/step";
 import type { Successor } from "./examine";
-import { combine, problem, PROVEN, unproven, type Findings } from "./findings";
-import { buildTestPod, NO_COMMAND, testPlaces, type TestPlace } from "./testPod";
+import { PROVEN, type Findings } from "./findings";
+import { buildTestPod, testPlaces, type TestPlace } from "./testPod";
+import { judgeDelay, judgePod, judgePulls, notTested, type TestResult } from "./testResult";
 
 type Pod = V1Pod & KubeObject;
-type Result = Findings & { readonly isUnschedulable?: true };
-
-const NOT_TESTED = "that the scheduler places the next pod and that its images can be pulled";
-/** The reasons for which a container waits until somebody removes the cause. */
-const STUCK = /^(?:Err|Invalid)Image|^ImagePullBackOff$|^CreateContainerConfigError$/;
-/** How the scheduler and the kubelet say that a node is full. */
-const NO_ROOM = /Insufficient |Too many pods|^OutOf/;
 
 /** How long a step relies on a test that has passed, if the test's pod would be the same. */
 const VALID_MS = 5 * 60_000;
 const passedTests = new WeakMap<StepContext["journal"], Map<string, number>>();
 
-/** @param replaced the server pods that will be gone when the next pod is scheduled */
-export async function runStartTest(
+/** A registry can fail once. In this time, the kubelet tries a pull twice more. */
+const PULL_RETRY_SECONDS = 60;
+
+export async function runStartTests(
   ctx: StepContext,
-  successor: Successor,
-  replaced: readonly string[],
+  successors: readonly Successor[],
   resources: Resources,
-): Promise<Findings> {
+): Promise<Findings[]> {
+  const tests: Promise<Findings>[] = [];
+  for (const successor of successors) {
+    // A quota may have room for only one test pod.
+    if (successor.hasQuota) await Promise.allSettled(tests);
+    tests.push(runStartTest(ctx, successor, resources));
+  }
+  // Each test removes its pod, so an error in one must not end the process before the others.
+  await Promise.allSettled(tests);
+  return Promise.all(tests);
+}
+
+async function runStartTest(ctx: StepContext, successor: Successor, resources: Resources): Promise<Findings> {
   const passed = passedTests.get(ctx.journal) ?? new Map<string, number>();
   passedTests.set(ctx.journal, passed);
   let rejection: Findings | undefined;
-  for (const place of testPlaces(successor, replaced)) {
+  for (const place of testPlaces(successor)) {
     const pod = buildTestPod(successor, place, resources);
     const key = JSON.stringify(pod);
     if (Date.now() - (passed.get(key) ?? 0) < VALID_MS) return PROVEN;
@@ -54,95 +60,74 @@ export async function whyTestCannotRun(
   kube: KubeReader,
   namespace: string,
   pod: Pod,
+  server: string,
 ): Promise<Findings | undefined> {
   const { answer, words } = await dryRun(kube, namespace, { object: pod });
-  if (answer === "refused") return unproven(`${NOT_TESTED}, because a test pod is refused (${words})`);
-  return undefined;
+  return answer === "refused" ? notTested(server, `a test pod is refused (${words})`) : undefined;
 }
 
-async function tryPod(ctx: StepContext, pod: Pod, server: string, place: TestPlace): Promise<Result> {
+/** Runs one test pod, and removes it. @param server the name of the pod for which it stands */
+export async function tryPod(
+  ctx: StepContext,
+  pod: Pod,
+  server: string,
+  place: TestPlace,
+): Promise<TestResult & { readonly node?: string | undefined }> {
   const { kube, input } = ctx;
-  const [pods, name] = [podsPath(input.namespace), nameOf(pod)];
-  const remove = (): Promise<void> => removeIfExists(kube, `${pods}/${name}`, { gracePeriodSeconds: 0 });
-  if ((await kube.find(`${pods}/${name}`)) !== undefined) await remove();
-  const obstacle = await whyTestCannotRun(kube, input.namespace, pod);
-  if (obstacle !== undefined) return obstacle;
+  const path = `${podsPath(input.namespace)}/${nameOf(pod)}`;
+  const remove = (): Promise<void> => removeIfExists(kube, path, { gracePeriodSeconds: 0 });
+  if ((await kube.find(path)) !== undefined) await remove();
   logProgress(ctx, `testing that a new pod for ${server} can start`);
-  let seen = await kube.create(pods, pod);
   try {
-    const wait = { what: `the test pod ${name} to start`, timeoutSeconds: input.podTimeoutSeconds };
-    const hasEnded = (now: Pod | undefined): boolean =>
-      now === undefined || resultOf((seen = now), server, place) !== undefined;
-    const last = await kube.waitFor(pods, name, hasEnded, wait).catch((error: unknown) => {
-      if (isTimeout(error)) return seen;
+    // The real pod's admission has a proof of its own (nextPod.ts).
+    const created = await kube.create(podsPath(input.namespace), pod).catch((error: unknown) => {
+      if (error instanceof KubeError && error.status >= 400) return error;
       throw error;
     });
-    if (last === undefined)
-      return problem(
-        `the test pod ${name} was deleted before it had a result`,
-        "Find out what deletes pods in this namespace, such as the drain of a node.",
+    if (created instanceof KubeError)
+      return notTested(
+        server,
+        `a test pod is refused (${redactLine(created.message.replace(/^POST \S+: /, ""))})`,
       );
-    return (
-      resultOf(seen, server, place) ??
-      problem(
-        await withWarnings(
-          ctx,
-          `a test pod like ${server} did not start within ${wait.timeoutSeconds} s`,
-          seen,
-        ),
-        "Remove the cause, or raise the config key podTimeoutSeconds if the pod is only slow.",
-      )
-    );
+    return await awaitResult(ctx, created, server, place);
   } finally {
     await remove();
   }
 }
 
-/** Returns undefined while Kubernetes is still working on the pod. */
-function resultOf(
-  { spec, status = {} }: V1Pod,
+async function awaitResult(
+  ctx: StepContext,
+  created: Pod,
   server: string,
-  { nodes, requests }: TestPlace,
-): Result | undefined {
-  // A pod's own `reason` is set if the kubelet has rejected or evicted it.
-  const rejection = status.reason
-    ? `${status.reason}: ${status.message}`
-    : status.conditions?.find(({ reason }) => reason === "Unschedulable")?.message;
-  if (rejection !== undefined) {
-    // The next pod gets the room of its predecessor, which the test's pod does not.
-    if (NO_ROOM.test(rejection) && Object.keys(requests).length === 0)
-      return unproven(`${NOT_TESTED}, because the node has no room for a test pod`);
-    const found = problem(
-      `Kubernetes finds no node for ${server}: ${redactLine(rejection.replace(/\.? *(?:no new claims|preemption:).*/, ""), 400)}`,
-      "Uncordon a node or make room on it, or adapt the server's resources and scheduling rules in the Helm values. This shows the nodes:",
-      kubectl(nodes.length === 1 ? ["describe", "node", ...nodes] : ["get", "nodes"], "cluster"),
-    );
-    return { ...found, isUnschedulable: true };
+  place: TestPlace,
+): ReturnType<typeof tryPod> {
+  const { kube, input } = ctx;
+  let seen = created;
+  let isDeleted = false;
+  const verdict = (): TestResult | undefined =>
+    isDeleted ? notTested(server, "something has deleted the test pod") : judgePod(seen, server, place);
+  const watch = async (timeoutSeconds: number, find: () => Findings | undefined): Promise<void> => {
+    const hasEnded = (now: Pod | undefined): boolean => {
+      [seen, isDeleted] = [now ?? seen, now === undefined];
+      return find() !== undefined;
+    };
+    const wait = { what: `the test pod ${nameOf(seen)} to start`, timeoutSeconds };
+    await kube.waitFor(podsPath(input.namespace), nameOf(seen), hasEnded, wait).catch((error: unknown) => {
+      if (!isTimeout(error)) throw error;
+    });
+  };
+  await watch(input.podTimeoutSeconds, () => verdict() ?? judgePulls(seen));
+  if (verdict() === undefined && judgePulls(seen) !== undefined) {
+    logProgress(ctx, `a pull of an image for ${server} has failed; waiting for Kubernetes to try again`);
+    await watch(Math.min(PULL_RETRY_SECONDS, input.podTimeoutSeconds), verdict);
   }
-  const own = (spec?.containers ?? []).filter(({ command = [], args = [] }) =>
-    [...command, ...args].includes(NO_COMMAND),
-  );
-  const results = own.map(({ name }) =>
-    containerResult(
-      status.containerStatuses?.find((one) => one.name === name),
-      spec?.nodeName,
-    ),
-  );
-  const known = combine(results.filter((one) => one !== undefined));
-  return known.problems.length > 0 || !results.includes(undefined) ? known : undefined;
-}
-
-/** containerd reports the missing command as the end of the container, and CRI-O as a failure to create it. */
-function containerResult(
-  status: V1ContainerStatus | undefined,
-  node: string | undefined,
-): Findings | undefined {
-  const { terminated, waiting: { reason = "", message = "" } = {} } = status?.state ?? {};
-  if (message.includes(NO_COMMAND) || (terminated && terminated.reason !== "ContainerStatusUnknown"))
-    return PROVEN;
-  if (!STUCK.test(reason)) return undefined;
-  return problem(
-    `node ${node} cannot create container ${status?.name} from the image ${redactLine(status?.image ?? "")} (${reason}: ${redactLine(message)})`,
-    "Make that image and its pull Secret available to the node, or correct the container in the Helm values, and apply them.",
-  );
+  const result =
+    verdict() ??
+    judgePulls(seen) ??
+    judgeDelay(
+      server,
+      input.podTimeoutSeconds,
+      (await readPodWarnings(kube, input.namespace, seen)).warnings,
+    );
+  return { ...result, node: seen.spec?.nodeName };
 }

@@ -4,9 +4,11 @@ import type { V1Affinity, V1Container, V1Pod, V1ResourceRequirements } from "@ku
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 import { bytesOf, nameOf } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { preempts } from "../../cluster/podNeighbours";
 import { podNeeds } from "../../cluster/quota";
 import type { Resources } from "../../jobs/probePods";
 import { OUTSIDE_MESH } from "../../jobs/serviceMesh";
+import { PROBE_LIMITS } from "../../jobs/start/podResources";
 import type { Successor } from "./examine";
 import { isMounted } from "./references";
 
@@ -17,33 +19,47 @@ const TESTED_VOLUMES = ["hostPath", "csi", "nfs", "image"];
 
 export interface TestPlace {
   readonly nodes: readonly string[];
-  /** The server pods that will be gone when the next pod is scheduled. */
+  /** The server pods that will be gone when the real pod is scheduled. */
   readonly replaced: readonly string[];
-  /** What the next pod requests beyond that which its predecessor frees on those nodes. */
+  /** What the real pod requests beyond that which those pods free on these nodes. */
   readonly requests: Readonly<Record<string, number>>;
+  /** True if the real pod can get further room, which the test cannot count: by its priority, or from a stopped server. */
+  readonly mayGetRoom: boolean;
 }
 
 /** Returns where to try the next pod: first on its present node, and then on any other. */
-export function testPlaces(
-  { pod, running, sameNode, otherNodes }: Successor,
-  replaced: readonly string[],
-): TestPlace[] {
-  const requestsBeyond = (predecessor: V1Pod | undefined): TestPlace["requests"] => {
-    const [wanted, freed] = [podNeeds(pod).amounts, podNeeds(predecessor).amounts];
-    const more = Object.entries(wanted)
-      .filter(([key]) => key.startsWith("requests."))
-      .map(([key, amount]) => [key.slice("requests.".length), amount - (freed[key] ?? 0)] as const);
-    return Object.fromEntries(more.filter(([, amount]) => amount > 1e-6));
-  };
+export function testPlaces({ pod, replaced, sameNode, otherNodes }: Successor): TestPlace[] {
+  const names = replaced.map(nameOf);
+  const isOn = (nodes: readonly string[]) => (one: V1Pod) => nodes.includes(one.spec?.nodeName ?? "");
+  const same = sameNode === undefined ? [] : [sameNode];
   return [
-    { nodes: sameNode === undefined ? [] : [sameNode], replaced, requests: requestsBeyond(running) },
-    { nodes: otherNodes, replaced, requests: requestsBeyond(undefined) },
-  ].filter(({ nodes }) => nodes.length > 0);
+    { ...placeOfNewPod(pod, same), requests: requestsBeyond(pod, replaced.filter(isOn(same))) },
+    { ...placeOfNewPod(pod, otherNodes), ...(replaced.some(isOn(otherNodes)) && { mayGetRoom: true }) },
+  ].flatMap((place) => (place.nodes.length > 0 ? { ...place, replaced: names } : []));
 }
 
-/** @param resources what a quota or a policy requires of each container */
+export function placeOfNewPod(pod: V1Pod, nodes: readonly string[]): TestPlace {
+  return { nodes, replaced: [], requests: requestsBeyond(pod, []), mayGetRoom: preempts(pod) };
+}
+
+/** The result has the resource `pods`, too, unless a pod is replaced. */
+export function requestsBeyond(pod: V1Pod, replaced: readonly V1Pod[]): TestPlace["requests"] {
+  const freed = replaced.map((one) => podNeeds(one).amounts);
+  const more = Object.entries(podNeeds(pod).amounts)
+    .filter(([key]) => key.startsWith("requests.") || key === "pods")
+    .map(([key, amount]) => {
+      const left = freed.reduce((rest, amounts) => rest - (amounts[key] ?? 0), amount);
+      return [key.replace("requests.", ""), left] as const;
+    });
+  return Object.fromEntries(more.filter(([, amount]) => amount > 1e-6));
+}
+
+/**
+ * @param running the server pod together with which Kubernetes removes the test pod, if this run is killed
+ * @param resources what a quota or a policy requires of each container
+ */
 export function buildTestPod(
-  { pod, running }: Successor,
+  { pod, running }: Pick<Successor, "pod" | "running">,
   place: TestPlace,
   resources: Resources,
 ): V1Pod & KubeObject {
@@ -51,13 +67,17 @@ export function buildTestPod(
   const volumes = (pod.spec?.volumes ?? []).filter(
     (one) => isMounted(pod.spec, one) && TESTED_VOLUMES.some((type) => type in one),
   );
+  const all = [...containers, ...initContainers];
   const idle = ({ name, image, imagePullPolicy, securityContext }: V1Container, n: number): V1Container => ({
     name,
     image,
     imagePullPolicy,
     securityContext,
     command: [NO_COMMAND],
-    resources: withRequests(resources as V1ResourceRequirements | undefined, n === 0 ? place.requests : {}),
+    resources: withRequests(
+      resources as V1ResourceRequirements | undefined,
+      shareOf(place.requests, n, all.length),
+    ),
     volumeMounts: volumes.map((one) => ({
       name: one.name,
       mountPath: `/volumes/${one.name}`,
@@ -73,9 +93,8 @@ export function buildTestPod(
       // Without the server's labels, no Service selects the pod.
       labels: { ...OUTSIDE_MESH.labels, ...OUR_LABELS },
       annotations: OUTSIDE_MESH.annotations,
-      // If this run is killed, Kubernetes removes the pod together with the server's pod.
       ...(uid !== undefined && {
-        ownerReferences: [{ apiVersion: "v1", kind: "Pod", name: nameOf(pod), uid }],
+        ownerReferences: [{ apiVersion: "v1", kind: "Pod", name: nameOf(running), uid }],
       }),
     },
     spec: {
@@ -87,23 +106,43 @@ export function buildTestPod(
       automountServiceAccountToken: false,
       terminationGracePeriodSeconds: 0,
       affinity: affinityAt(pod.spec?.affinity, place),
-      containers: [...containers, ...initContainers].map(idle),
+      // The constraints have already chosen the place's nodes (podNeighbours.ts).
+      topologySpreadConstraints: undefined,
+      containers: all.map(idle),
       volumes,
     },
   };
 }
 
+/**
+ * Returns the part of the requests that container `n` of `count` gets. Every container names its CPU and memory, so that
+ * no default of a LimitRange is added to the sum. Other resources may come only in whole units.
+ */
+function shareOf(requests: TestPlace["requests"], n: number, count: number): TestPlace["requests"] {
+  const shares = Object.entries(requests).flatMap(([name, amount]) => {
+    if (name === "cpu") return [[name, Math.floor((amount * 1000) / count + 1e-6) / 1000] as const];
+    if (name === "memory") return [[name, Math.floor(amount / count)] as const];
+    return n === 0 && name !== "pods" ? [[name, amount] as const] : [];
+  });
+  return Object.fromEntries(shares);
+}
+
+/** A container cannot even be created under a tiny limit, so the limits of CPU and memory are at least a probe's. */
 function withRequests(
   base: V1ResourceRequirements = {},
   more: TestPlace["requests"],
 ): V1ResourceRequirements {
-  const atLeast = (amounts: Record<string, string> = {}): Record<string, string> => {
-    const raised = Object.entries(more).filter(
-      ([name, amount]) => amount > (bytesOf(amounts[name] ?? "") ?? 0),
-    );
-    return { ...amounts, ...Object.fromEntries(raised.map(([name, amount]) => [name, amount.toFixed(3)])) };
+  const atLeast = (amounts: Record<string, string> = {}, least = amounts): Record<string, string> => {
+    const raised = Object.entries(more).map(([name, amount]) => {
+      const floor = least[name] ?? "0";
+      return [name, amount > (bytesOf(floor) ?? 0) ? amount.toFixed(3) : floor] as const;
+    });
+    return { ...amounts, ...Object.fromEntries(raised) };
   };
-  return { requests: atLeast(base.requests), limits: atLeast(base.limits) };
+  return {
+    requests: atLeast(base.requests),
+    limits: atLeast(base.limits, { ...PROBE_LIMITS, ...base.limits }),
+  };
 }
 
 /** Restricts the pod to the given nodes, and lets its anti-affinity ignore the pods that will be gone. */
@@ -124,7 +163,10 @@ function affinityAt(affinity: V1Affinity = {}, { nodes, replaced }: TestPlace): 
       ...term,
       labelSelector: labelSelector && {
         ...labelSelector,
-        matchExpressions: [...(labelSelector.matchExpressions ?? []), stays],
+        matchExpressions: [
+          ...(labelSelector.matchExpressions ?? []),
+          ...(replaced.length > 0 ? [stays] : []),
+        ],
       },
     }),
   );

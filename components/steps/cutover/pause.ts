@@ -1,5 +1,6 @@
 // Step pause suspends everything that could change the release or restart the server during the migration.
-// Before: the deployment tool manages the release. The step first tests that the chart can be applied.
+// Before: the deployment tool manages the release. The step first tests that the chart can be applied, and
+// that the next pod of the server and the pods of the followers can start.
 // After: the release and the namespace's CronJobs are paused and idle, and the old Helm values are recorded.
 // Annotations mark what this program has paused. With Flux, the Kustomization that owns the HelmRelease is
 // suspended too, its parents do not reconcile it, and remediation is off during the pause.
@@ -13,6 +14,7 @@ import type { Step, Observation } from "../../run/step";
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { readServerState } from "../../server/serverState";
 import { proveSoleSuccessor } from "../../server/successor/prove";
+import { proveFollowers } from "../../server/successor/proveFollowers";
 import { wantsRaft } from "../../release/release";
 import { labelAheadOfValues } from "../../server/activeLabel";
 import { refuseLosingEdits } from "../editGuard";
@@ -57,6 +59,7 @@ export const pause: Step<"pause"> = {
       await refuseObstacle(ctx);
       // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.
       if (!ctx.input.path.keepsStore) await proveSoleSuccessor(ctx, "cutover");
+      await proveFollowers(ctx);
       await refuseLosingEdits(ctx);
       await deliveryOf(ctx.input).prove(ctx);
     }

@@ -166,6 +166,12 @@ describe("the proof that a server's next pod can start", function () {
     assert.equal(tested?.spec?.nodeName, pod.spec!.nodeName);
   });
 
+  it("proves a pod that asks for a little more than the running one", async () => {
+    await setTemplate({ containers: [{ ...SERVER, resources: { requests: { cpu: "1m", memory: "1Mi" } } }] });
+    await proveSuccessors(context(), ["openbao-0"]);
+    assert.doesNotMatch(fixture.said.join("\n"), /not proven/);
+  });
+
   it("replaces the pod once nothing is missing", async () => {
     const old = pod.metadata!.uid!;
     await replacePod(context(), "openbao-0", old);

@@ -12,12 +12,20 @@ export function isStartTest({ path, body }: RecordedWrite): boolean {
 }
 
 /** Stands in for the scheduler and the kubelet, which give the pod of each start test its status. */
-export function answerStartTests(kube: FakeKube, statusOf: (pod: V1Pod) => object = created): void {
+export function answerStartTests(
+  kube: FakeKube,
+  statusOf: (pod: V1Pod) => object = created,
+  nodeOf: (pod: V1Pod) => string = () => "node-1",
+): void {
   kube.onWrite((write) => {
     if (write.verb !== "create" || !isStartTest(write)) return;
     const pod = write.body as V1Pod;
     const path = `${write.path}/${pod.metadata!.name}`;
-    kube.put(path, { ...kube.peek(path), spec: { ...pod.spec, nodeName: "node-1" }, status: statusOf(pod) });
+    kube.put(path, {
+      ...kube.peek(path),
+      spec: { ...pod.spec, nodeName: nodeOf(pod) },
+      status: statusOf(pod),
+    });
   });
 }
 

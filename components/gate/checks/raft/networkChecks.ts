@@ -16,6 +16,9 @@ import { POLICY_NAME, serverLabels } from "../../../cluster/raftPolicyObjects";
 import { withFollowersDue } from "../shared/withFollowersDue";
 import { openRaftPorts, policiesOf } from "../../derived/raftPorts";
 import type { PolicyView } from "../../read/raft/readPolicies";
+import { valueOr } from "../../read/observed";
+import { FOLLOWER_NODES_CHECK } from "../../../run/stepInput";
+import type { UnplacedFollower } from "../../../server/successor/followerPlaces";
 import { amount } from "../../../text/text";
 import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
@@ -29,7 +32,7 @@ import { keepRest } from "../shared/valuesRemedy";
 export const networkChecks: readonly Check[] = [
   // See openbao-helm values.yaml server.affinity; kleidia migration script.
   {
-    id: "nodes-for-replicas",
+    id: FOLLOWER_NODES_CHECK,
     stage: "every",
     hazard: {
       ids: ["I42"],
@@ -38,8 +41,8 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe:
-      "the nodes that are ready, schedulable, and match the pods' tolerations and selectors, and the StatefulSet's anti-affinity",
-    judge: withFollowersDue(({ statefulSet, nodes }, config) => {
+      "the nodes that are ready, schedulable, and match the pods' tolerations and selectors, and what the anti-affinity and the topology spread constraints allow beside the other pods of the namespace",
+    judge: withFollowersDue(({ statefulSet, nodes, unplacedFollower }, config) => {
       const expected = `a node for each of ${amount(config.replicas, "server")}`;
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
         judgeObserved(nodes, expected, (all) => {
@@ -53,7 +56,15 @@ export const networkChecks: readonly Check[] = [
           const scarceKey = set.spreadKeys
             .map((key) => countTopologyDomains(key, fitting))
             .find((one) => one.places < config.replicas);
-          if (scarceKey === undefined) return pass(found, expected);
+          if (scarceKey === undefined) {
+            const unplaced = valueOr(unplacedFollower, undefined);
+            if (unplaced !== undefined && unplaced.ordinal < config.replicas)
+              return fail(describeUnplaced(unplaced, config.release), expected);
+            // A waiver of a check that passes is an error, but this one also switches off the followers' test pods.
+            return config.replicas > 1 && config.waivers.some(({ check }) => check === FOLLOWER_NODES_CHECK)
+              ? fail(`${found}, but no test pod will show that they have room`, expected)
+              : pass(found, expected);
+          }
           const { key, places, unlabelled } = scarceKey;
           const foundWithTopology = `${found}, with ${amount(places, "value")} of ${key} (required anti-affinity)`;
           return unlabelled.length > 0
@@ -63,11 +74,16 @@ export const networkChecks: readonly Check[] = [
       );
     }),
     remedy: (config, now) => [
-      "Add or uncordon nodes, or change server.nodeSelector, server.tolerations or server.affinity in the Helm values.",
-      keepRest("server.nodeSelector", "server.tolerations", "server.affinity"),
+      "Add, uncordon or label nodes, or change server.nodeSelector, server.tolerations, server.affinity or server.topologySpreadConstraints in the Helm values.",
+      keepRest(
+        "server.nodeSelector",
+        "server.tolerations",
+        "server.affinity",
+        "server.topologySpreadConstraints",
+      ),
       ...(config.replicas > 1 ? stayWithOneNode() : []),
       "If your node pool grows on demand, waive this check. A follower that gets no node is removed again:",
-      waive("nodes-for-replicas", "The node pool grows on demand", config, now),
+      waive(FOLLOWER_NODES_CHECK, "The node pool grows on demand", config, now),
     ],
   },
   // See openbao-helm values.yaml server.affinity.
@@ -325,4 +341,9 @@ function findLeftoverPolicies(policies: readonly PolicyView[]): string[] {
         ? []
         : [`${ours.kind} ${ours.name} is the only policy that restricts: ${alone.join(", ")}`];
     });
+}
+
+function describeUnplaced({ ordinal, reasons }: UnplacedFollower, release: string): string {
+  const more = reasons.length > 4 ? `; and ${amount(reasons.length - 4, "more node")}` : "";
+  return `${release}-${ordinal} would get no node: ${reasons.slice(0, 4).join("; ")}${more}`;
 }

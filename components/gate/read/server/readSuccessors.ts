@@ -1,11 +1,13 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { nameOf } from "../../../cluster/fields";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import { ordinalOf } from "../../../cluster/readWorkload";
+import { ordinalOf, type NodeView } from "../../../cluster/readWorkload";
+import { podNames } from "../../../server/serverState";
 import { PROVEN, type Findings } from "../../../server/successor/findings";
+import { findUnplacedFollower, type UnplacedFollower } from "../../../server/successor/followerPlaces";
 import { previewSuccessors } from "../../../server/successor/preview";
 import { ADMISSION_TIMEOUT_FACTOR } from "../cluster/readAdmission";
-import { known, type Observed } from "../observed";
+import { known, observe, type Observed } from "../observed";
 import type { Reader } from "../reader";
 
 interface Raw {
@@ -24,9 +26,24 @@ export async function readSuccessors(reader: Reader, raw: Raw): Promise<Observed
     const ordinal = ordinalOf(nameOf(pod), config.release);
     return config.rollback ? ordinal === 0 : ordinal !== undefined;
   });
+  const alsoStopped = config.rollback ? podNames(set.value as V1StatefulSet) : [];
   return reader.read(
     "what the servers' next pods need",
-    (kube) => previewSuccessors(kube, config, set.value as V1StatefulSet, pods as V1Pod[]),
+    (kube) => previewSuccessors(kube, config, set.value as V1StatefulSet, pods as V1Pod[], alsoStopped),
     ADMISSION_TIMEOUT_FACTOR * reader.timeoutMs,
+  );
+}
+
+/** Other checks report what could not be read. */
+export async function readUnplacedFollower(
+  { config, timeoutMs }: Reader,
+  raw: Raw,
+  pendingNodes: Promise<Observed<readonly NodeView[]>>,
+): Promise<Observed<UnplacedFollower | undefined>> {
+  const [set, pods, nodes] = await Promise.all([raw.set, raw.podObjects, pendingNodes]);
+  if (!set.known || set.value === undefined || !pods.known || !nodes.known) return known(undefined);
+  const around = { nodes: nodes.value, pods: pods.value as readonly V1Pod[] };
+  return observe("the followers' nodes", timeoutMs, async () =>
+    findUnplacedFollower(set.value as V1StatefulSet, config.replicas, around),
   );
 }

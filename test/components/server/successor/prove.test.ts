@@ -177,7 +177,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
 
   for (const [status, words] of [
     [waiting("ErrImagePull", "not found"), /image bao:1 \(ErrImagePull: not found/],
-    [waiting("ContainerCreating"), /did not start within 1 s/],
+    [waiting("ImagePullBackOff"), /ImagePullBackOff/],
     [
       () => unschedulable("1 didn't match pod anti-affinity rules. preemption: none"),
       /anti-affinity rules \[F117/,
@@ -209,6 +209,101 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
       await isReplaced(fixture);
       assert.match(fixture.said.join(), /it is not proven that the scheduler/);
     }
+  });
+
+  for (const [title, status] of Object.entries({
+    "is slow for no known reason": waiting("ContainerCreating"),
+    "is evicted": () => ({ phase: "Failed", reason: "Evicted", message: "The node was low on memory" }),
+    "fails in an injected init container": () => ({ phase: "Failed", ...waiting("PodInitializing")() }),
+    "lacks memory that the real pod gets from the old one": () => unschedulable("1 Insufficient memory."),
+  }))
+    it(`only warns if the test pod ${title}`, async () => {
+      const fixture = server();
+      answerStartTests(fixture.kube, status);
+      await isReplaced(fixture);
+      assert.match(fixture.said.join(), /it is not proven that the scheduler places openbao-0/);
+    });
+
+  for (const [reason, message, isShared] of [
+    ["FailedMount", "hostPath type check failed", true],
+    ["FailedCreatePodSandBox", "unable to connect to the network's agent", true],
+    ["FailedCreatePodSandBox", "no IP addresses available in range set", false],
+    ["FailedCreatePodSandBox", "container init was OOM-killed (memory limit too low?)", false],
+  ] as const)
+    it(`${isShared ? "refuses" : "only warns"} if the test pod waits with "${message}"`, async () => {
+      const fixture = server();
+      answerStartTests(fixture.kube, ({ metadata }) => {
+        const { uid } = fixture.kube.peek<V1Pod>(`${PODS}/${metadata!.name}`)!.metadata!;
+        const involvedObject = { kind: "Pod", name: metadata!.name, uid };
+        fixture.kube.put(`${NS}/events/late`, { type: "Warning", reason, message, involvedObject });
+        return waiting("ContainerCreating")();
+      });
+      await (isShared ? isKept(fixture, /did not start within 1 s. Kubernetes warns/) : isReplaced(fixture));
+    });
+
+  it("lets the kubelet repeat a pull that has failed once", async () => {
+    const fixture = server();
+    answerStartTests(fixture.kube, (pod) => {
+      const path = `${PODS}/${pod.metadata!.name}`;
+      setTimeout(() => fixture.kube.put(path, { ...fixture.kube.peek(path), status: created(pod) }), 300);
+      return waiting("ErrImagePull", "503 Service Unavailable")();
+    });
+    await isReplaced(fixture);
+    assert.doesNotMatch(fixture.said.join(), /not proven/);
+  });
+
+  it("does not make a small difference of the requests the test pod's limit", async () => {
+    const fixture = server(asking("128Mi"));
+    fixture.kube.patch(POD, { spec: asking("127Mi") });
+    await isReplaced(fixture);
+    assert.deepEqual(testPods(fixture)[0]!.spec!.containers[0]!.resources, {
+      requests: { memory: "1048576.000" },
+      limits: { memory: "128Mi" },
+    });
+  });
+
+  it("refuses for lack of room, unless the real pod's priority can make some", async () => {
+    const [plain, favoured] = [0, 1000].map((priority) => {
+      const fixture = server({ ...asking("3Gi"), ...init({}), priority });
+      answerStartTests(fixture.kube, () => unschedulable("1 Insufficient memory."));
+      return fixture;
+    });
+    await isKept(plain!, /no node for openbao-0: 1 Insufficient memory/);
+    await isReplaced(favoured!);
+  });
+
+  describe("with a topology spread constraint that counts other pods", () => {
+    const labels = { instance: "openbao" };
+    const constraint = {
+      maxSkew: 1,
+      topologyKey: "kubernetes.io/hostname",
+      whenUnsatisfiable: "DoNotSchedule",
+      labelSelector: { matchLabels: labels },
+    };
+    const beside = (nodeName: string, spec: object = {}, metadata: object = {}) => {
+      const fixture = server({ topologySpreadConstraints: [constraint], ...spec });
+      fixture.kube
+        .patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } })
+        .patch(POD, { metadata: { labels } })
+        .put(`${PODS}/injector`, { metadata: { labels, ...metadata }, spec: { nodeName } });
+      return fixture;
+    };
+    const prove = ({ context }: StepFixture) => proveSuccessors(context, ["openbao-0"]);
+
+    it("refuses if one of them has come to the server's node", () =>
+      refuses(prove(beside("node-1")), "F117", /topology spread constraint .* also counts pod injector/));
+
+    it("accepts one that is elsewhere, ending, or of a lower priority", async () => {
+      const ending = { deletionTimestamp: "2026-01-01T00:00:00Z" };
+      for (const fixture of [
+        beside("node-2"),
+        beside("node-1", {}, ending),
+        beside("node-1", { priority: 9 }),
+      ]) {
+        await prove(fixture);
+        assert.equal(testPods(fixture).length, 1);
+      }
+    });
   });
 
   it("replaces a killed run's test pod, and repeats a test only for another pod", async () => {

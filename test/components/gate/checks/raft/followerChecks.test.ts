@@ -189,6 +189,31 @@ describe("nodes for the followers (I42)", () => {
     assert.deepEqual(await complaints(fixture), []);
   });
 
+  it("a required spread over zones leaves out a node without a zone", async () => {
+    const topologySpreadConstraints = [
+      { topologyKey: "zone", maxSkew: 1, whenUnsatisfiable: "DoNotSchedule", labelSelector: {} },
+    ];
+    const apart = [{ topologyKey: "kubernetes.io/hostname", labelSelector: {} }];
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } };
+    const fixture = standaloneFixture().patch(
+      STATEFUL_SET,
+      template({ affinity, topologySpreadConstraints }),
+    );
+    const zone = (n: number) =>
+      fixture.patch(`/api/v1/nodes/node-${n}`, { metadata: { labels: { zone: `${n}` } } });
+    [0, 1].forEach(zone);
+    assert.match(
+      (await complaints(fixture)).join("\n"),
+      /^nodes-for-replicas: openbao-2 would get no node: .*node-2 lacks the label zone, which a topology spread constraint requires$/,
+    );
+    assert.equal(blocks(await reportOn(fixture, { replicas: 1 })), false);
+    zone(2);
+    assert.deepEqual(await complaints(fixture), []);
+  });
+
+  it("can be waived although it passes, because the waiver also switches off the followers' test pods", async () =>
+    assert.equal(blocks(await reportOn(standaloneFixture(), waiver("nodes-for-replicas"))), false));
+
   it("too few nodes: the remedy offers a single server, and a whole waiver", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, template({ nodeName: "node-0" }));
     const { rows } = await reportOn(fixture);

@@ -1,0 +1,56 @@
+// Asks the scheduler and the kubelets about the followers before the outage, so that the user does not learn only
+// afterwards that the cluster has no room for them.
+import type { V1Pod } from "@kubernetes/client-node";
+import { withoutCopyContainer } from "../../cluster/copyContainer";
+import { dryRun } from "../../cluster/dryRun";
+import { nameOf } from "../../cluster/fields";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { docsPath, setConfig } from "../../config/commands";
+import { probeResources } from "../../jobs/start/podResources";
+import { Refused, type StepContext } from "../../run/step";
+import { FOLLOWER_NODES_CHECK } from "../../run/stepInput";
+import { readStatefulSet } from "../serverPods";
+import { summarize } from "./findings";
+import { missingFollowers, nodesFor, withPod } from "./followerPlaces";
+import { readSurroundings } from "./placement";
+import { tryPod } from "./startTest";
+import { buildTestPod, placeOfNewPod } from "./testPod";
+
+/** @throws Refused if a follower's pod would not start (I42) */
+export async function proveFollowers(ctx: StepContext): Promise<void> {
+  const { kube, input } = ctx;
+  if (input.replicas === 1 || input.nextStartWaived === true || input.followerNodesWaived === true) return;
+  const set = withoutCopyContainer(await readStatefulSet(ctx));
+  const [surroundings, resources] = await Promise.all([
+    readSurroundings(kube, input.namespace),
+    probeResources(kube, input, set),
+  ]);
+  const owner = surroundings.pods.find((pod) => nameOf(pod) === `${input.release}-0`);
+  const start = missingFollowers(set, input.replicas, surroundings);
+  let { around } = start;
+  for (const { pod: planned } of start.missing) {
+    const { stored } = await dryRun(kube, input.namespace, { object: planned as KubeObject });
+    const pod = { ...planned, spec: (stored as V1Pod | undefined)?.spec ?? planned.spec };
+    const { nodes } = nodesFor(pod, around);
+    // The gate reports a follower that the nodes' labels, taints and pods rule out.
+    if (nodes.length === 0) return;
+    const place = placeOfNewPod(pod, nodes);
+    const result = await tryPod(
+      ctx,
+      buildTestPod({ pod, running: owner }, place, resources),
+      nameOf(pod),
+      place,
+    );
+    for (const clause of result.unproven) ctx.log(`Warning: it is not proven ${clause}.`);
+    if (result.problems.length > 0) {
+      const { why, remedy } = summarize(result.problems);
+      throw new Refused(`the server was not stopped, because a follower could not start: ${why}`, "I42", [
+        ...remedy,
+        `If your node pool grows on demand, waive the check ${FOLLOWER_NODES_CHECK} instead, as ${docsPath(`checks.md#${FOLLOWER_NODES_CHECK}`)} shows. Or migrate to one node, and add the others later:`,
+        setConfig({ replicas: "1" }),
+      ]);
+    }
+    if (result.node === undefined) return;
+    around = withPod(around, pod, result.node);
+  }
+}

@@ -1,0 +1,73 @@
+import assert from "node:assert/strict";
+import type { V1Pod } from "@kubernetes/client-node";
+import { proveFollowers } from "../../../../components/server/successor/proveFollowers";
+import { pause } from "../../../../components/steps/cutover/pause";
+import { answerStartTests, created, isBesideProof, isStartTest } from "../../../support/fakes/startTests";
+import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
+import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+import { node } from "../../../support/fixtures/workloadObjects";
+import { refuses } from "../../../support/refuses";
+import { simulateTime } from "../../../support/simulatedTime";
+
+const labels = { component: "server" };
+const apart = [{ topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: labels } }];
+const FULL = { conditions: [{ reason: "Unschedulable", message: "2 Insufficient memory." }] };
+
+function allowedNodes({ spec }: V1Pod): string[] {
+  const { nodeSelectorTerms } = spec!.affinity!.nodeAffinity!.requiredDuringSchedulingIgnoredDuringExecution!;
+  return nodeSelectorTerms.flatMap(({ matchFields }) => matchFields![0]!.values!);
+}
+
+/** One server on the first of three nodes. The scheduler takes the last node that a test pod allows. */
+function cluster(statusOf: (pod: V1Pod) => object = created): StepFixture {
+  const fixture = new StepFixture("pause").release(OLD_VALUES);
+  const spec = {
+    affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } },
+    containers: [{ name: "openbao", resources: { requests: { memory: "1Gi" } } }],
+  };
+  fixture.kube.patch(STATEFUL_SET, { spec: { template: { metadata: { labels }, spec } } });
+  for (const n of [1, 2, 3]) fixture.kube.put(`/api/v1/nodes/node-${n}`, node(n));
+  answerStartTests(fixture.kube, statusOf, (pod) => allowedNodes(pod).at(-1)!);
+  return fixture;
+}
+
+const testPods = ({ kube }: StepFixture) =>
+  kube.writes.filter((one) => one.verb === "create" && isStartTest(one)).map(({ body }) => body as V1Pod);
+const secondIsFull = (pod: V1Pod) => (pod.metadata!.name!.endsWith("-2") ? FULL : created(pod));
+
+describe("the proof that the followers can start (hazard I42)", () => {
+  simulateTime();
+
+  it("asks for all of each follower's requests, on the nodes that the others leave", async () => {
+    const fixture = cluster();
+    await proveFollowers(fixture.context);
+    assert.deepEqual(testPods(fixture).map(allowedNodes), [["node-2", "node-3"], ["node-2"]]);
+    for (const { spec } of testPods(fixture))
+      assert.equal(Number(spec!.containers[0]!.resources!.requests!["memory"]), 2 ** 30);
+    assert.equal((await fixture.kube.list(PODS)).length, 1);
+  });
+
+  it("stops step pause before it changes anything if a follower has no room", async () => {
+    const fixture = cluster(secondIsFull);
+    await refuses(
+      pause.act(fixture.context),
+      "I42",
+      /no node for openbao-2: 2 Insufficient memory[^]*replicas 1/,
+    );
+    assert.deepEqual(fixture.kube.writes.filter(isBesideProof), []);
+  });
+
+  it("tests nothing for one Raft node, or with a waiver", async () => {
+    const fixture = cluster(secondIsFull);
+    for (const input of [{ replicas: 1 }, { followerNodesWaived: true }, { nextStartWaived: true }])
+      await proveFollowers(fixture.with(input));
+    assert.deepEqual(testPods(fixture), []);
+  });
+
+  it("leaves out a follower that runs already", async () => {
+    const fixture = cluster();
+    fixture.kube.put(`${PODS}/openbao-1`, { metadata: { labels }, spec: { nodeName: "node-2" } });
+    await proveFollowers(fixture.context);
+    assert.deepEqual(testPods(fixture).map(allowedNodes), [["node-3"]]);
+  });
+});
