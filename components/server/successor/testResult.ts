@@ -61,7 +61,7 @@ export function judgeDelay(server: string, seconds: number, warnings: readonly s
 }
 
 function judgeRejection(rejection: string, pod: V1Pod, server: string, place: TestPlace): TestResult {
-  const words = rejection.replace(/\.? *(?:no new claims|preemption:).*/, "");
+  const words = withoutOtherNodes(rejection);
   // A quota, a LimitRange or a webhook can give the test pod larger requests than the real pod needs.
   const asked = requestsBeyond(pod, []);
   const isOwnNeed = (name: string): boolean => (asked[name] ?? Infinity) > (place.requests[name] ?? 0) + 1e-6;
@@ -71,12 +71,22 @@ function judgeRejection(rejection: string, pod: V1Pod, server: string, place: Te
   if (place.mayGetRoom && words.includes("anti-affinity"))
     return notTested(server, `other pods keep a test pod away (${redactLine(words, 400)})`);
   const { nodes } = place;
+  const scope = `tried on ${nodes.length <= 3 ? nodes.join(", ") : `${nodes.length} nodes`}`;
   const found = problem(
-    `Kubernetes finds no node for ${server}: ${redactLine(words, 400)}`,
+    `Kubernetes finds no node for ${server}: ${redactLine(words, 400)} (${scope})`,
     "Uncordon a node or make room on it, or adapt the server's resources and scheduling rules in the Helm values. This shows the nodes:",
     kubectl(nodes.length <= 3 ? ["describe", "node", ...nodes] : ["get", "nodes"], "cluster"),
   );
   return { ...found, isUnschedulable: true };
+}
+
+/** The scheduler also counts the nodes that only the test pod's own node affinity rules out. */
+function withoutOtherNodes(rejection: string): string {
+  const reasons = rejection
+    .replace(/^0\/\d+ nodes are available: |\.? *(?:no new claims|preemption:).*/g, "")
+    .split(/, (?=\d)/);
+  const relevant = reasons.filter((one) => !/\[NodeAffinity\]|node affinity\/selector/.test(one));
+  return (relevant.length > 0 ? relevant : reasons).join(", ");
 }
 
 /** Leaves out the containers that a webhook has added to the test pod. */

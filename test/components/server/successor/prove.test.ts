@@ -180,7 +180,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     [waiting("ImagePullBackOff"), /ImagePullBackOff/],
     [
       () => unschedulable("1 didn't match pod anti-affinity rules. preemption: none"),
-      /anti-affinity rules \[F117/,
+      /anti-affinity rules \(tried on node-1\) \[F117/,
     ],
     [() => ({ phase: "Failed", reason: "SysctlForbidden", message: "no" }), /SysctlForbidden/],
   ] as const)

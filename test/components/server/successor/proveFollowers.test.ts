@@ -11,7 +11,15 @@ import { simulateTime } from "../../../support/simulatedTime";
 
 const labels = { component: "server" };
 const apart = [{ topologyKey: "kubernetes.io/hostname", labelSelector: { matchLabels: labels } }];
-const FULL = { conditions: [{ reason: "Unschedulable", message: "2 Insufficient memory." }] };
+const FULL = {
+  conditions: [
+    {
+      reason: "Unschedulable",
+      message:
+        "0/3 nodes are available: 1 Insufficient memory, 2 node(s) didn't satisfy plugin(s) [NodeAffinity]. preemption: none",
+    },
+  ],
+};
 
 function allowedNodes({ spec }: V1Pod): string[] {
   const { nodeSelectorTerms } = spec!.affinity!.nodeAffinity!.requiredDuringSchedulingIgnoredDuringExecution!;
@@ -52,7 +60,7 @@ describe("the proof that the followers can start (hazard I42)", () => {
     await refuses(
       pause.act(fixture.context),
       "I42",
-      /no node for openbao-2: 2 Insufficient memory[^]*replicas 1/,
+      /no node for openbao-2: 1 Insufficient memory \(tried on node-2\)[^]*replicas 1/,
     );
     assert.deepEqual(fixture.kube.writes.filter(isBesideProof), []);
   });
