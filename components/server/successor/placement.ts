@@ -79,7 +79,7 @@ function remedyFor(node: string, reason: string): RemedyPart[] {
     return ["When the node's maintenance is over, uncordon it:", kubectl(["uncordon", node], "cluster")];
   if ([SPREAD_RULE, APART_RULE].some((rule) => reason.startsWith(`would break ${rule}`)))
     return [
-      "Move the other pods away from that node. Or change the rule so that it no longer selects them, and apply the change. The server's rules are in the Helm values server.topologySpreadConstraints and server.affinity. This shows the pods with their nodes and labels:",
+      "Correct the rule in server.topologySpreadConstraints or server.affinity so that it no longer selects the other pods, and apply the Helm values. Or move those pods to another node. This shows the pods with their nodes and labels:",
       kubectl(["get", "pods", "--output", "wide", "--show-labels"]),
     ];
   return [

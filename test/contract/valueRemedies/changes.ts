@@ -89,6 +89,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     "server.authDelegator.enabled": false,
   }),
   "server.affinity": add({ nodeAffinity: { added: true } }),
+  "server.topologySpreadConstraints": add([{ topologyKey: "added" }]),
   "server.annotations": add({ added: "true" }),
   "server.dataStorage.enabled": set(true, /^\+.*(?:volumeClaimTemplates|volumeMounts\[data\])/, {
     "server.dataStorage.enabled": false,
