@@ -18,6 +18,7 @@ const MAP_OR_TEXT: Values = {
   "server.annotations": { owner: "platform" },
   "server.nodeSelector": { disk: "ssd" },
   "server.tolerations": [{ key: "own", operator: "Exists" }],
+  "server.topologySpreadConstraints": [{ topologyKey: "own" }],
   "server.statefulSet.securityContext.pod": {
     runAsUser: 0,
     supplementalGroups: [7],
