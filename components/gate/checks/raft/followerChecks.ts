@@ -38,7 +38,7 @@ export const followerChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["I27", "F51", "I52"],
-      loss: "a follower starts on an empty volume, where the script either initialises a second, empty OpenBao, fails because its key file is missing, or never ends",
+      loss: "a follower starts on an empty volume, where the script initialises a second, empty OpenBao, fails because its key file is missing, or never ends",
     },
     severity: "block",
     waivable: true,
