@@ -6,7 +6,7 @@ import { templateWithCopy } from "../../../components/jobs/copyTemplate";
 import { buildJob } from "../../../components/jobs/nodeJob";
 import * as jobs from "../../../components/jobs/stepJobs";
 import { podOfSet } from "../../../components/server/nextPod";
-import { buildTestPod, testPlaces } from "../../../components/server/successor/testPod";
+import { buildTestPod, placeOfNewPod } from "../../../components/server/successor/testPod";
 import { plannedJobs, plannedProbes, plannedVolumeJobs } from "../../../components/steps/plannedPods";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { helmValuesText } from "../../../rehearsal/source/platformFiles";
@@ -54,11 +54,7 @@ export function serverPods(set: V1StatefulSet): KubeObject[] {
     {},
   );
   const pod = podOfSet({ ...set, spec: { ...set.spec!, template } }, 0);
-  const successor = { pod, running: undefined, otherNodes: ["b"], problems: [], unproven: [] };
-  return numbered([
-    pod,
-    ...testPlaces(successor, []).map((place) => buildTestPod(successor, place, undefined)),
-  ]);
+  return numbered([pod, buildTestPod({ pod, running: undefined }, placeOfNewPod(pod, ["b"]), undefined)]);
 }
 
 /** Kyverno's report tells objects apart by their names, and some of ours share a name or have a generated one. */
