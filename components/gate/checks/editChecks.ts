@@ -69,7 +69,7 @@ function judgeView(view: EditsView, config: MigrationConfig, expected: string): 
     const rest = left.length === 0 ? "" : `; not compared in full: ${shortList(left)}`;
     return pass(`no edit in ${amount(compared.length, "object")}${rest}`, expected);
   }
-  const found = `the live objects could not be compared with the chart: ${whyNot}`;
+  const found = `there is no manifest to compare the live objects with. ${whyNot}`;
   // With the other deliveries, a missing record or Application is the finding of another check.
   if (!deliveryOf(config).userAppliesValues) return notApplicable(found);
   const remedy =

@@ -34,7 +34,7 @@ export async function syncedEdits(kube: KubeReader, name: ReleaseName): Promise<
     pin === undefined
       ? at(await findServerApplication(kube, name), "application")
       : await kube.find(pin.path);
-  if (application === undefined) return notCompared("the server's Argo CD Application was not found");
+  if (application === undefined) return notCompared("The server's Argo CD Application was not found");
   const objects = (await liveServerObjects(kube, name.namespace, name.release)).filter((live) =>
     serverObjects(name).some((one) => one.kind === live.kind && one.name === nameOf(live)),
   );

@@ -48,13 +48,16 @@ export async function findOverriddenValues(
   const isCurrent = isJustApplied || delivery.userAppliesValues || !release.suspended;
   const found = ahead.length === 0 && isCurrent ? overriddenIn(recorded, objects, name.release) : ahead;
   if (found.length === 0) return undefined;
+  // A server on file storage must not get the values for Raft while no run is there to migrate its data.
+  const applyAgain =
+    wantsRaft(release) && !isJustApplied
+      ? "Then apply the chart again with your tool."
+      : "Then apply the chart without the values for Raft. The next run asks for them again.";
   return {
     why: `a post-renderer overrides the Helm values of the migration: ${found.join("; ")}`,
     remedy: [
       "Remove that change from the post-renderer. If you need it, make it in the Helm values instead.",
-      ...(delivery.howToChangePostRenderer?.(name, release) ?? [
-        "Then apply the chart again with your tool.",
-      ]),
+      ...(delivery.howToChangePostRenderer?.(name, release) ?? [applyAgain]),
     ],
   };
 }

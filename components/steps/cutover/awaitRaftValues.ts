@@ -9,11 +9,15 @@ import { until, keepWaiting } from "../../run/until";
 import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
+import { refuseOverriddenValues } from "../editGuard";
 
-/** How often the waiting step looks for new edits, which the user's apply would undo, too. */
+/** How often the waiting step looks for new edits, which the user's apply would undo, too, and for a post-renderer. */
 const REFRESH_SECONDS = 3;
 
-/** Does nothing if the values are applied. */
+/**
+ * Does nothing if the values are applied.
+ * @throws Refused if the user has applied them, and a post-renderer has overridden them (F102)
+ */
 export async function askForRaftValues(ctx: StepContext): Promise<void> {
   if ((await describeMissingValues(ctx)) === undefined) return;
   const why = "OpenBao is available on file storage, and stays available until its data is migrated.";
@@ -29,8 +33,9 @@ export async function askForRaftValues(ctx: StepContext): Promise<void> {
       await labelActive(ctx, current, true);
       labelledUid = current.pod0?.metadata?.uid;
     }
-    if (!current.valuesSelectRaft && isRefreshDue()) {
-      await rememberObjects(ctx);
+    if (isRefreshDue()) {
+      if (!current.valuesSelectRaft) await rememberObjects(ctx);
+      if (current.status0?.sealed === false) await refuseOverriddenValues(ctx);
       isRefreshDue = startTimeLimit(REFRESH_SECONDS);
     }
     const problem = await describeMissingValues(ctx);

@@ -8,7 +8,16 @@ import { refuseLosingEdits } from "../../../components/steps/editGuard";
 import { rememberObjects } from "../../../components/release/edits/objectsBefore";
 import { applyReplicas } from "../../../components/steps/replicas/applyReplicas";
 import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
-import { giveUp, managedBy, patchUi, TYPE_FIELD, UI, uiService } from "../../support/fixtures/editedRelease";
+import {
+  giveUp,
+  managedBy,
+  patchUi,
+  recordObject,
+  serverSet,
+  TYPE_FIELD,
+  UI,
+  uiService,
+} from "../../support/fixtures/editedRelease";
 import { appliesWhenAsked, ExternalFixture } from "../../support/fixtures/externalFixture";
 import { pausedOnRaft, RELEASE, StepFixture } from "../../support/fixtures/stepContext";
 import { printed } from "../../support/printed";
@@ -73,6 +82,13 @@ describe("the comparison after the user's apply", () => {
       );
     });
     await refuses(fixture.run(askRaftValues), "F102", /was NodePort/);
+  });
+
+  it("stops waiting if a post-renderer has overridden the values that the user has applied", async () => {
+    Object.assign(fixture.context.input, { podTimeoutSeconds: 30 });
+    const values = { server: { ha: { enabled: true, raft: { enabled: true, setNodeId: true } } } };
+    appliesWhenAsked(fixture, () => recordObject(fixture, serverSet({ env: [] }), { values }));
+    await refuses(fixture.run(askRaftValues), "F102", /post-renderer .* lacks BAO_RAFT_NODE_ID/);
   });
 
   it("passes the changes for Raft, and the tool's own annotations", async () => {

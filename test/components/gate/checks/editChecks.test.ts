@@ -28,7 +28,7 @@ describe("check live-edits", () => {
   it("warns, and does not pass, if the user's tool keeps no manifest", async () => {
     const { outcome, judgement } = await judged(externalSource(), { delivery: "external" });
     assert.deepEqual([outcome, judgement.verdict], ["WARN", "unknown"]);
-    assert.match(judgement.found, /could not be compared with the chart: Helm has no record/);
+    assert.match(judgement.found, /no manifest to compare the live objects with\. Helm has no record/);
   });
 
   it("leaves the changes of a failed upgrade to check release-settled, unless that is waived", async () => {
