@@ -42,7 +42,7 @@ export function comparisonSentence(counts: ComparisonCounts, basis = ""): string
           },
         )
       : listCounts(
-          { deleted, changed: changed + newer, "added while the server was in use": added },
+          { deleted, changed: changed + newer, "added while OpenBao was in use": added },
           { "missing or different without an explanation": lost + regressed, "allowed to differ": excused },
         );
   const givenUp = counts.givenUp ? `, apart from ${describeGivenUp(counts.givenUp)}` : "";

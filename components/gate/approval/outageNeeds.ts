@@ -43,5 +43,5 @@ async function describeRoutes(
     .map((one) => `${one.kind} ${nameOf(one)}`);
   const names = [...new Set([...live, ...(valueOr(raftWrites, undefined)?.routes?.names ?? [])])];
   if (names.length === 0) return undefined;
-  return `with the Helm values for Raft, no sealed server can be reached through ${clean(names.join(" or "), 300)}, not even its UI. The command status shows how to unseal without that`;
+  return `with the values for Raft, ${clean(names.join(" and "), 300)} cannot reach a sealed server, not even its UI. The command status shows how to unseal`;
 }

@@ -236,7 +236,8 @@ async function removeFollowersAndExplain(
   // be removed.
   const why = error instanceof Refused ? error.why : error.message;
   const originalCause = pods.reduce((text, pod) => text.replace(podEventsHint(pod), ""), why);
-  const cause = [found?.why, ...troubles, originalCause].filter(Boolean).join(". ");
+  const details = [...troubles, originalCause].filter(Boolean).join(". ");
+  const cause = found === undefined ? details : `${found.why}. Details: ${details}`;
   const message = `a follower has failed. ${await removeNonVoters(ctx)}. The cause: ${cause}`;
   // If the follower was removed, the next run moves its store aside, so the user does not have to delete
   // anything.

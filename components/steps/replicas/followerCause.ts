@@ -31,7 +31,7 @@ export async function findFollowerCause(ctx: StepContext, name: string): Promise
   const hook = await findHangingHook(ctx, pod, events);
   if (hook !== undefined)
     return {
-      why: `The postStart hook of container ${hook} in ${name} did not end`,
+      why: `the postStart hook of container ${hook} in ${name} did not end`,
       remedy: [
         END_THE_HOOK,
         "If the hook only needs more time, raise the config key podTimeoutSeconds.",
@@ -86,7 +86,7 @@ function probeCause(
     isCertain: killer !== undefined,
     why:
       killer === undefined
-        ? `The ${kind} probe of ${where} has probably failed, because that container was stopped`
+        ? `the ${kind} probe of ${where} has probably failed, because that container was stopped`
         : `Kubernetes stopped ${where}, because its ${kind} probe failed`,
     remedy: [
       `Change ${isInChart ? value : "that probe"}, or the script that it runs. ${ACCEPT_FOLLOWERS}`,

@@ -56,7 +56,7 @@ describe("a follower whose postStart hook hangs (F42)", () => {
       const { raft, targets, message, remedy } = await fail({ hasEvents });
       assert.match(
         message,
-        /was removed from the cluster\. The cause: The postStart hook of container openbao in/,
+        /was removed from the cluster\. The cause: the postStart hook of container openbao in/,
       );
       assert.match(remedy, /even if the server is still sealed/);
       assert.doesNotMatch(remedy, /kill/);
@@ -67,7 +67,7 @@ describe("a follower whose postStart hook hangs (F42)", () => {
     const { raft, message, remedy } = await fail({ mayExec: false });
     assert.match(
       message,
-      /OpenBao is available.*has not finished the deletion\. The cause: The postStart hook/,
+      /OpenBao is available.*has not finished the deletion\. The cause: the postStart hook/,
     );
     assert.match(remedy, /"exec","openbao-1","-c","openbao","--","sh"/);
     assert.doesNotMatch(remedy, /--force/);
@@ -84,7 +84,7 @@ describe("a follower whose postStart hook hangs (F42)", () => {
     const raft = new FollowerFixture();
     await raft.fixture.done("resume");
     raft.podPatch = { ...hanging(), metadata: { creationTimestamp: new Date().toISOString() } };
-    await assert.rejects(raft.run("follower-1"), /did not remove openbao-1.*The postStart hook of container/);
+    await assert.rejects(raft.run("follower-1"), /did not remove openbao-1.*the postStart hook of container/);
     raft.podPatch = {};
     await raft.run("follower-1");
     assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);

@@ -67,7 +67,7 @@ describe("the comparison with a server that is in use (F23)", () => {
     assert.deepEqual([lost, regressed], [0, 0]);
     assert.match(
       fixture.said.at(-1)!,
-      /^Compared \d+ items: 2 deleted, 3 changed, 1 added while the server was in use\.$/,
+      /^Compared \d+ items: 2 deleted, 3 changed, 1 added while OpenBao was in use\.$/,
     );
     assert.ok(!fixture.said.some((line) => /^(added|changed|deleted|lost):/.test(line)));
   });

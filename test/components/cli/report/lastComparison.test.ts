@@ -70,7 +70,7 @@ describe("the last lines after a verified copy", () => {
         ["compare-verify", "done", { note: "later" }],
       ),
       "Not compared through the API: the content of 1 mount or path (aws); 7 items that could not be read; the values of 2 items that were only checked to exist. " +
-        "Compared 40 items: 7 deleted, 3 changed, 12 added while the server was in use. " +
+        "Compared 40 items: 7 deleted, 3 changed, 12 added while OpenBao was in use. " +
         "Copied and verified 1,223 storage entries: 0 lost.",
     ));
 

@@ -38,6 +38,6 @@ describe("what the question before an outage says that the user will lack", () =
     it(`names an Ingress that ${when} only to the active node`, async () => {
       const fixture = fixtureOf();
       fixture.kube.put(INGRESS, { spec: { defaultBackend: { service: { name } } } });
-      assert.match(await rowsOf(fixture), /no sealed server can be reached through Ingress openbao,/);
+      assert.match(await rowsOf(fixture), /Ingress openbao cannot reach a sealed server,/);
     });
 });

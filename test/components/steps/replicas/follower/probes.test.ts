@@ -125,7 +125,7 @@ describe("a follower votes only after it has outlived its probes as a standby (F
     stopAfter(raft, 70, "openbao");
     assert.match(
       await failureOf(raft),
-      /The liveness probe of container openbao in openbao-2 has probably failed/,
+      /the liveness probe of container openbao in openbao-2 has probably failed/,
     );
   });
 
