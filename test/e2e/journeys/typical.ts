@@ -58,6 +58,13 @@ export function typicalInstallation(): void {
     return kube.get(`/api/v1/persistentvolumes/${textAt(claim, "spec", "volumeName")}`);
   }
 
+  async function routedService(): Promise<string | undefined> {
+    const route = await kube.get(
+      `/apis/gateway.networking.k8s.io/v1/namespaces/${namespace}/httproutes/openbao`,
+    );
+    return textAt(route, "spec", "rules", 0, "backendRefs", 0, "name");
+  }
+
   before(async () => {
     process.env["KUBECONFIG"] = kubeconfigPath();
     kube = kubeClient(loadKubeConfig());
@@ -95,6 +102,7 @@ export function typicalInstallation(): void {
   });
 
   it("reaches stage verify with one command, and with questions in place of refusals", async () => {
+    assert.equal(await routedService(), "openbao");
     const shown = await type("stage prod verify", 0, [
       [/reclaim policy to Retain now\? .*\] $/, "y"],
       [/only the trial on a copy\? .*\] $/, "y"],
@@ -103,6 +111,7 @@ export function typicalInstallation(): void {
     ]);
     assert.match(shown, /ok {2}Copying the data to Raft [^]*storage entries: 0 lost/);
     assert.equal(textAt(await dataVolume(), "spec", "persistentVolumeReclaimPolicy"), "Retain");
+    assert.equal(await routedService(), "openbao-active");
     await request("PUT", `shop/db-${ENTRIES}`, { password: PASSWORD });
   });
 

@@ -1,5 +1,6 @@
-// The most common public installation: an app of apps in Argo CD, the chart's defaults, room for one server, a volume
-// with the reclaim policy Delete, and five key shares. The official chart is taken from OPENBAO_CHART; without it, the stand-in.
+// The most common public installation: an app of apps in Argo CD, the chart's defaults with an HTTPRoute, room for one
+// server, a volume with the reclaim policy Delete, and five key shares. The official chart is taken from OPENBAO_CHART;
+// without it, the stand-in.
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,6 +19,7 @@ import type { InitReply } from "../../../rehearsal/source/initialise";
 import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
 import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
 import { chartFor } from "../../../rehearsal/source/sourceChart";
+import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import { fill, removeProduction } from "../productionServer";
 import { tempFolder } from "../tempFolder";
 
@@ -46,6 +48,7 @@ export class TypicalInstallation {
     const folder = tempFolder("typical");
     const repository = await this.publish(folder);
     await kube.create<KubeObject>("/api/v1/namespaces", { metadata: { name: server.namespace } });
+    await installCrds(kube.config, join(__dirname, "gatewayApi"));
     this.obstacle = await installArgoCd(kube, console.log);
     const isReal = this.obstacle === undefined;
     const settings = { kubeconfig: kubeconfigPath(), namespace, logFolder: folder, log: console.log };
@@ -69,6 +72,7 @@ export class TypicalInstallation {
     const [node] = await this.kube.list<KubeObject>("/api/v1/nodes");
     const server = {
       nodeSelector: { "kubernetes.io/hostname": nameOf(node) },
+      gateway: { httpRoute: { enabled: true, hosts: ["bao.example.test"], parentRefs: [{ name: "front" }] } },
       // The rest is what the throw-away cluster needs.
       image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },
       dataStorage: { size: "1Gi" },
