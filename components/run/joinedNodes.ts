@@ -1,6 +1,6 @@
 import { isEntryOf, type JournalEntry } from "../cluster/journal";
 
-/** Returns how many of the configured nodes have become Raft voters according to the journal. */
+/** Returns how many of the configured nodes have joined the Raft cluster according to the journal. */
 export function joinedNodes(entries: readonly JournalEntry[], replicas: number): number {
   // A step that has begun again may have removed its follower.
   const hasJoined = (ordinal: number): boolean =>

@@ -2,14 +2,13 @@ import { statefulSetsPath } from "../../cluster/paths";
 import { docsPath, own } from "../../config/commands";
 import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { nextStartOf } from "../../gate/diagnosis/nextStart";
-import { keepsOtherVersion, needsRaftValues } from "../../gate/diagnosis/oldValues";
+import { keepsOtherVersion, knownVoters, needsRaftValues } from "../../gate/diagnosis/oldValues";
 import { mayReplace } from "../../gate/diagnosis/replacePod";
 import { isBackOnFileStorage, phaseIn, pod0 } from "../../gate/derived/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { deliveryOf } from "../../release/deliveryOf";
 import { allPaused, pauseAll } from "../../release/pause/pausing";
-import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { wantsRaft } from "../../release/release";
@@ -102,13 +101,13 @@ async function restore(ctx: StepContext, command: CommandContext, facts: StatusF
 
 /** Starts the voters that the Helm values do not count yet, and replaces a pod that has started with the old values. */
 async function startServers(ctx: StepContext, command: CommandContext): Promise<void> {
-  const { namespace, release, replicas, path, podTimeoutSeconds } = ctx.input;
+  const { namespace, release, path, podTimeoutSeconds } = ctx.input;
   const facts = await until<StatusFacts>("the StatefulSet for Raft", podTimeoutSeconds, async () => {
     const seen = await command.readFacts();
     const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !path.fromFileStorage;
     return isApplied ? { value: seen } : { seen: "its pod template has no Raft node ID" };
   });
-  const voters = joinedNodes(await ctx.journal.entries(), replicas);
+  const voters = knownVoters(facts, command.config);
   const set = valueOr(facts.statefulSet, undefined);
   if ((set?.replicas ?? voters) < voters)
     await ctx.kube.mergePatch(`${statefulSetsPath(namespace)}/${release}`, { spec: { replicas: voters } });

@@ -23,6 +23,19 @@ export function needsRaftValues(facts: StatusFacts): boolean {
 }
 
 /**
+ * Returns how many servers are known to have a vote. The first follower of a pair normally gets its vote together with
+ * the second, and both are removed if one of them fails. So it counts only if the unsealed servers have no leader.
+ */
+export function knownVoters(facts: StatusFacts, config: MigrationConfig): number {
+  const joined = joinedNodes(valueOr(facts.journal, []), config.replicas);
+  const unsealed = Object.values(facts.servers).flatMap((one) =>
+    one.known && one.value.seal.storageType === "raft" && !one.value.seal.sealed ? one.value : [],
+  );
+  const lacksQuorum = unsealed.length > 0 && unsealed.every(({ health }) => health !== 200);
+  return joined % 2 === 0 && !lacksQuorum ? joined - 1 : joined;
+}
+
+/**
  * Returns a diagnosis if the values select a storage other than Raft, or the first pod still runs with such values.
  * Until stage land it also does if they have stopped the followers, as the old values of a single Raft node do.
  */
@@ -34,7 +47,7 @@ export function oldValues(facts: StatusFacts, config: MigrationConfig): Diagnosi
   const rendered = valueOr(facts.renderedStorage, undefined) ?? "raft";
   const running = first?.seal.storageType ?? "raft";
   const storage = rendered === "raft" ? running : rendered;
-  const voters = joinedNodes(valueOr(facts.journal, []), config.replicas);
+  const voters = knownVoters(facts, config);
   const lacksFollowers =
     !hasLanded(facts) && voters > 1 && valueOr(facts.statefulSet, undefined)?.replicas === 1;
   if (storage === "raft" && !lacksFollowers) return undefined;

@@ -48,6 +48,30 @@ describe("old Helm values before stage land", () => {
         assert.match(cause, /^pipeline \(Update, 2026-01-02.* left 1 of 3 Raft voters$/);
       });
 
+  describe("if only the first follower of a pair has joined", () => {
+    const joined = [...VERIFIED.slice(0, 3), ["follower-2", "act"], ["follower-2", "refused"]] as const;
+
+    it("are not suspected if the first server leads alone, because the failed pair was removed", async () => {
+      const cluster = overwritten("raft").journal(...joined);
+      Object.assign(cluster.server(0), { isLeader: true, health: 200 });
+      const { state, served } = await diagnosisOf(cluster);
+      assert.notEqual(state, "old-values");
+      assert.equal(served, true);
+    });
+
+    it("are not suspected if the first server is sealed", async () => {
+      const cluster = overwritten("raft").journal(...joined);
+      assert.equal((await diagnosisOf(cluster.setSealed(0, true))).state, "sealed");
+    });
+
+    it("are named if there is no quorum without that follower", async () => {
+      assert.match(
+        (await diagnosisOf(overwritten("raft").journal(...joined))).cause,
+        /left 1 of 2 Raft voters$/,
+      );
+    });
+  });
+
   it("are expected in a rollback", async () => {
     const cluster = overwritten().journal(...VERIFIED, ["rollback-begin", "act"]);
     assert.notEqual((await diagnosisOf(cluster)).state, "old-values");
