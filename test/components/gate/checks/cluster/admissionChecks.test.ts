@@ -147,6 +147,7 @@ describe("the gate's dry runs (F59)", () => {
       "app.kubernetes.io/name": "openbao",
       "app.kubernetes.io/instance": "openbao",
       component: "server",
+      "controller-revision-hash": "rev-1",
       "statefulset.kubernetes.io/pod-name": "openbao-1",
       "apps.kubernetes.io/pod-index": "1",
     });
