@@ -130,7 +130,7 @@ function selectorSize({ labelSelector, matchLabelKeys = [] }: Selecting, owner: 
   return Object.keys(matchLabels).length + matchExpressions.length + keys.length;
 }
 
-/** A selector of namespaces by their labels is left to the test pod. */
+/** A namespaceSelector with labels is not evaluated here. The scheduler evaluates it for the test pod. */
 function isAboutOwnNamespace(
   { namespaces = [], namespaceSelector }: V1PodAffinityTerm,
   owner: V1Pod,

@@ -57,7 +57,7 @@ const RULES: { readonly [Key in keyof Required<Settings>]: Rule<Settings[Key]> }
   keySecret: harmless,
   unseal: harmless,
   tls: harmless,
-  // A wrong value of these loses nothing.
+  // A wrong value for one of these keys cannot cause a loss.
   alerts: harmless,
   jobResources: harmless,
   unsealTimeoutSeconds: harmless,

@@ -111,7 +111,7 @@ export async function discover(
     ...{ stage: "network", context, namespace, release, delivery: delivery ?? "external", tls: ca },
     ...(hasKeys ? { keySecret: { name: keySecret?.name } } : { unseal: "people" }),
   });
-  // Stored settings name the CA that the migration has verified. Derived ones only repeat the guess.
+  // Settings that a migration has stored name a verified CA. Settings that are derived from the cluster name only a guess.
   const isCaStored = migration?.settings.tls !== undefined && migration.whyDerived === undefined;
   const otherCas = isCaStored ? [] : cas.slice(1);
   const { tls, seal, autoUnseal, diagnosis } = await diagnoseWithAnyCa(config, otherCas, connect);

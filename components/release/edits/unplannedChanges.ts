@@ -56,7 +56,7 @@ function withoutNodeId(object: KubeObject): KubeObject {
   return object.kind === "StatefulSet" ? merged(record(object), nodeIdPatch(record(object), false)) : object;
 }
 
-/** Returns true for the fields that the migration's own Helm values set, besides the chart's mode. */
+/** Returns true if the change comes from one of the migration's other Helm values, and not from the chart's switch to Raft. */
 function isSetByValues(edit: Edit): boolean {
   const { field, wanted } = edit;
   if (field === "spec.publishNotReadyAddresses") return wanted !== true;

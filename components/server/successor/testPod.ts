@@ -21,9 +21,9 @@ export interface TestPlace {
   readonly nodes: readonly string[];
   /** The server pods that will be gone when the real pod is scheduled. */
   readonly replaced: readonly string[];
-  /** What the real pod requests beyond that which those pods free on these nodes. */
+  /** The real pod's resource requests, minus the resources that the replaced pods free on these nodes. */
   readonly requests: Readonly<Record<string, number>>;
-  /** True if the real pod can get further room, which the test cannot count: by its priority, or from a stopped server. */
+  /** True if the real pod may fit where the test pod does not, because it can preempt pods or a server is stopped. */
   readonly mayGetRoom: boolean;
 }
 
@@ -42,7 +42,7 @@ export function placeOfNewPod(pod: V1Pod, nodes: readonly string[]): TestPlace {
   return { nodes, replaced: [], requests: requestsBeyond(pod, []), mayGetRoom: preempts(pod) };
 }
 
-/** The result has the resource `pods`, too, unless a pod is replaced. */
+/** Returns what `pod` requests, minus what the replaced pods free. A pod that replaces none also needs one of the resource `pods`. */
 export function requestsBeyond(pod: V1Pod, replaced: readonly V1Pod[]): TestPlace["requests"] {
   const freed = replaced.map((one) => podNeeds(one).amounts);
   const more = Object.entries(podNeeds(pod).amounts)

@@ -59,7 +59,10 @@ export class ProbeWatch {
     return { pending };
   }
 
-  /** The time before the first look counts only if the container is known to have been probed during it. */
+  /**
+   * Returns the time since which the liveness probe has run against a standby. That is the time of the unseal if the
+   * container has no startup probe and has never restarted. Otherwise it is the time at which it was first seen started.
+   */
   private livenessStart({ name, startupProbe }: V1Container, restartCount: number): number {
     const wasProbed = this.isFirstLook && startupProbe === undefined && restartCount === 0;
     const since = this.probedSince.get(name) ?? (wasProbed ? this.standbySince : performance.now());

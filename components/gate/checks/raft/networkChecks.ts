@@ -60,7 +60,8 @@ export const networkChecks: readonly Check[] = [
             const unplaced = valueOr(unplacedFollower, undefined);
             if (unplaced !== undefined && unplaced.ordinal < config.replicas)
               return fail(describeUnplaced(unplaced, config.release), expected);
-            // A waiver of a check that passes is an error, but this one also switches off the followers' test pods.
+            // A waiver of a passing check is an error. This waiver also turns off the followers' test pods, so the
+            // check fails while it is set.
             return config.replicas > 1 && config.waivers.some(({ check }) => check === FOLLOWER_NODES_CHECK)
               ? fail(`${found}, but no test pod will show that they have room`, expected)
               : pass(found, expected);

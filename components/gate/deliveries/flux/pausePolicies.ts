@@ -53,7 +53,7 @@ function rulesInTheWay(kind: string, policy: unknown, release: HelmReleaseRef): 
     [block, ...listAt(block, "any"), ...listAt(block, "all")]
       .map((one) => at(one, "resources"))
       .filter((one) => keysInUse(one).length > 0);
-  // A selector is taken to match, because another policy may add the label.
+  // A rule's label selector is assumed to match the HelmRelease, because another policy may add that label.
   const isMatched = (rule: unknown): boolean =>
     conditions(at(rule, "match")).some((one) => covers(one, release));
   const isExempt = (rule: unknown): boolean =>
@@ -80,7 +80,7 @@ function covers(resources: unknown, { namespace, name }: HelmReleaseRef): boolea
   );
 }
 
-/** Only a condition that depends on nothing but kind, namespace and name is known to exempt the HelmRelease. */
+/** Returns true if a rule's exclusion certainly applies to the HelmRelease, which requires that it tests only kind, namespace and name. */
 function exempts(condition: unknown, release: HelmReleaseRef): boolean {
   const resources = at(condition, "resources");
   return (

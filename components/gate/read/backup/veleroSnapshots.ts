@@ -1,5 +1,6 @@
 // Finds out whether a Velero Backup has a volume snapshot of the server's data volume. Velero 1.18 deletes its
-// VolumeSnapshots when the backup ends, and native snapshots never have an object, so often only a count is left.
+// VolumeSnapshots when the backup ends, and native snapshots never have an object, so often only the Backup's
+// count of snapshots is left.
 import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { at, booleanAt, labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
@@ -45,7 +46,7 @@ export async function readSnapshots(
   const { namespace, claim } = server;
   const isCounted = backups.some((backup) => countOf(backup, "Completed") > 0);
   const volumeName = textAt(claim, "spec", "volumeName") ?? "";
-  // What the user may not read only leaves the snapshots unproven.
+  // If the user may not read one of these lists, the snapshots count as unproven, and the read does not fail.
   const find = (path: string): Promise<KubeObject | undefined> =>
     kube.find<KubeObject>(path).catch(() => undefined);
   const listClaims = async (path: string): Promise<KubeObject[] | undefined> =>
