@@ -16,7 +16,7 @@ import { type RehearsalOptions } from "./options/options";
 import { removeKeyHolderHomes } from "./keyHolders/keyHolders";
 import { useOwnCluster } from "./scenarios/ownCluster";
 import { PulumiStack } from "./pulumi/pulumiStack";
-import { REHEARSED_PATHS } from "./options/rehearsedPath";
+import { REHEARSED_METHODS } from "./options/rehearsedMethod";
 import { finishRun } from "./report/finishRun";
 import { realControllers, stopFluxControllers, type ControllerName } from "./flux/controllers";
 import { startFlux } from "./flux/fluxInstall";
@@ -169,7 +169,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
   const applier = await chartApplier(kube, options, { chart: parts.chart, checkout, runDir, log });
   try {
     const run = await setUp(prepared, { checkout, variant, flux, applier });
-    const scenario = REHEARSED_PATHS[options.carry].makesNewKeys ? rehearseReseed : rehearseMigrate;
+    const scenario = REHEARSED_METHODS[options.method].makesNewKeys ? rehearseReseed : rehearseMigrate;
     const report = await scenario(run);
     await haltIfInterrupted();
     if (verdict(report) === "passed") {

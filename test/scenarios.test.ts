@@ -19,11 +19,11 @@ describe("the table of scenarios", () => {
       DELIVERIES,
     );
     covers(
-      rehearsals.map(({ carry }) => carry),
+      rehearsals.map(({ method }) => method),
       METHOD_NAMES,
     );
     covers(
-      rehearsals.map(({ rollback, way }) => rollback && (way ?? "discard-writes")),
+      rehearsals.map(({ rollback, rollbackMode }) => rollback && (rollbackMode ?? "discard-writes")),
       [...WRITE_KEEPING_MODES, "discard-writes"],
     );
     covers(

@@ -1,7 +1,7 @@
 import { z } from "zod";
 
 /** The values of the config key `carry`, which selects the migration method. docs/data-paths.md describes each. */
-export const CARRIES = ["migrate", "restore", "reseed", "none"] as const;
+export const METHOD_CONFIG_VALUES = ["migrate", "restore", "reseed", "none"] as const;
 
 /** Path of a file or folder on this machine. */
 export const localPath = z

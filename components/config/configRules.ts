@@ -10,7 +10,7 @@ import { askToSet, type Remedy } from "./remedy";
  * The validation rules for the config key `carry`, which selects the migration method, and for the keys that
  * only some methods use. Findings name config keys without the prefix "openbao-migration:".
  */
-export const CARRY_RULES = [
+export const METHOD_RULES = [
   rule(["carry", "snapshot"], ({ carry, snapshot }) => {
     const { usesSnapshot, keepsStore } = MIGRATION_METHODS[carry];
     if (!usesSnapshot)

@@ -3,7 +3,7 @@ import { rollbackSchema } from "./rollbackMode";
 import {
   localPath,
   backupSchema,
-  CARRIES,
+  METHOD_CONFIG_VALUES,
   snapshotSchema,
   reseedSchema,
   inventorySchema,
@@ -178,7 +178,7 @@ export const MAX_READ_TIMEOUT_SECONDS = 600;
 export const configSchema = z.strictObject({
   stage: z.enum(STAGES).describe("the migration runs up to and including this stage (docs/concepts.md)"),
   carry: z
-    .enum(CARRIES)
+    .enum(METHOD_CONFIG_VALUES)
     .default("migrate")
     .describe("the migration method: how the data gets into the Raft cluster (docs/data-paths.md)"),
   snapshot: snapshotSchema

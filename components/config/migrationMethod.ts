@@ -1,10 +1,10 @@
-import { CARRIES } from "./carryConfig";
+import { METHOD_CONFIG_VALUES } from "./carryConfig";
 
 /**
  * The names of the migration methods. `carry: restore` covers two of them: "restore" takes a snapshot from the
  * running server, and "restore-file" uses an existing snapshot file.
  */
-export const METHOD_NAMES = [...CARRIES, "restore-file"] as const;
+export const METHOD_NAMES = [...METHOD_CONFIG_VALUES, "restore-file"] as const;
 export type MethodName = (typeof METHOD_NAMES)[number];
 
 /**
@@ -130,12 +130,12 @@ export const MIGRATION_METHODS: Readonly<Record<MethodName, MigrationMethod>> = 
 };
 
 /** Returns the migration method that a config selects. */
-export function migrationMethod({ carry, snapshot }: PathKeys): MigrationMethod {
+export function migrationMethod({ carry, snapshot }: MethodKeys): MigrationMethod {
   const usesExistingFile = carry === "restore" && snapshot?.from === "file";
   return MIGRATION_METHODS[usesExistingFile ? "restore-file" : carry];
 }
 
-interface PathKeys {
-  readonly carry: (typeof CARRIES)[number];
+interface MethodKeys {
+  readonly carry: (typeof METHOD_CONFIG_VALUES)[number];
   readonly snapshot?: { readonly from: "source" | "file" } | undefined;
 }

@@ -1,6 +1,6 @@
 import { allConfig } from "@pulumi/pulumi/runtime/config"; // The whole package is 700 modules, in steps too.
 import {
-  CARRY_RULES,
+  METHOD_RULES,
   DELIVERY_RULES,
   ROLLBACK_AND_CLEANUP_RULES,
   SEAL_RULES,
@@ -30,7 +30,7 @@ export type ConfigResult =
 const RULES = [
   TALOS_RULE,
   ...ROLLBACK_AND_CLEANUP_RULES,
-  ...CARRY_RULES,
+  ...METHOD_RULES,
   ...DELIVERY_RULES,
   ...SEAL_RULES,
   ...KEY_FILE_RULES,

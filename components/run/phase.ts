@@ -45,7 +45,7 @@ export interface Phase {
 /** What is known besides the journal. Without it, the phase is the one that the last run has recorded. */
 export interface PhaseFacts {
   /** The migration method. The default is migrate. */
-  readonly path?: MigrationMethod;
+  readonly method?: MigrationMethod;
   /** The config key replicas. */
   readonly replicas?: number;
   /** The pod `<release>-0`, which shows a copy that has finished while no run was watching. */
@@ -86,7 +86,9 @@ export function isDone(completed: Stage | "none", stage: Stage): boolean {
 }
 
 const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
-  Object.values(MIGRATION_METHODS).flatMap((path) => planSteps(2, path).map(({ id, stage }) => [id, stage])),
+  Object.values(MIGRATION_METHODS).flatMap((method) =>
+    planSteps(2, method).map(({ id, stage }) => [id, stage]),
+  ),
 );
 
 /** Returns a filter for the journal entries of a stage's steps. */
@@ -140,15 +142,15 @@ function nameBeforeLanding(
 
 function hasDataOnRaft(
   entries: readonly JournalEntry[],
-  { path = MIGRATION_METHODS.migrate, firstPod, stores = [] }: PhaseFacts,
+  { method = MIGRATION_METHODS.migrate, firstPod, stores = [] }: PhaseFacts,
   isSwitched: boolean,
 ): boolean {
   const done = (step: string): boolean => entries.some(isEntryOf(step, "done"));
-  if (stores.some((store) => isMigrated(path, store, done))) return true;
+  if (stores.some((store) => isMigrated(method, store, done))) return true;
   const isOnFiles = stores.some(({ storageType, initialized }) => storageType === "file" && initialized);
   if (isOnFiles || entries.some(isEntryOf("rollback-swap", "done", "found"))) return false;
   if (isSwitched) return true;
-  if (path.movedBy !== undefined) return done(path.movedBy);
+  if (method.movedBy !== undefined) return done(method.movedBy);
   // Only the Helm values for Raft give the pod a node id.
   const hasStarted = firstPod?.setsNodeId === true || entries.some(isEntryOf("roll", "done", "found"));
   return firstPod?.copy === "done" || (done("carry") && hasStarted);

@@ -45,7 +45,7 @@ export interface RollbackState {
    * True if a migration method other than migrate has begun. The key Secret may then contain the keys of a different
    * store.
    */
-  readonly otherPath: boolean;
+  readonly usedOtherMethod: boolean;
   /**
    * The storage type of the old server, as recorded by step set-aside when it moved the old store away.
    * Absent if the journal has no such record.
@@ -66,7 +66,7 @@ export function rollbackState(entries: readonly JournalEntry[]): RollbackState {
     cancellable: whenCancellable(entries),
     ...(landedAt !== undefined && { landedAt }),
     ...(stopped !== undefined && { fileDataAsOf: stopped.time }),
-    otherPath: entries.some(isEntryOf(["set-aside", "restore", "init"], "act")),
+    usedOtherMethod: entries.some(isEntryOf(["set-aside", "restore", "init"], "act")),
     ...((from === "file" || from === "raft") && { setAsideFrom: from }),
     cleanedUp: entries.some(isEntryOf("cleanup-file-data", "act", "done")),
   };
@@ -206,21 +206,21 @@ export const OTHER_KEY =
  * @param source the server's storage type. It is used only as long as the old store has not been moved to
  * another folder.
  */
-export function pathRefusal(
-  path: MigrationMethod,
+export function methodRefusal(
+  method: MigrationMethod,
   state: RollbackState,
   source: string | undefined,
 ): string | undefined {
-  if (path.fromFileStorage) return state.otherPath ? OTHER_PATH : undefined;
-  const from = state.otherPath ? state.setAsideFrom : source;
-  return path.startsEmpty && from === "file" ? undefined : OTHER_PATH;
+  if (method.fromFileStorage) return state.usedOtherMethod ? OTHER_METHOD : undefined;
+  const from = state.usedOtherMethod ? state.setAsideFrom : source;
+  return method.startsEmpty && from === "file" ? undefined : OTHER_METHOD;
 }
 
 /**
- * The message of `pathRefusal`. It is true for every kind of source, and makes clear that the old store still
+ * The message of `methodRefusal`. It is true for every kind of source, and makes clear that the old store still
  * exists.
  */
-const OTHER_PATH = `a rollback works only for a migration from file storage, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: file storage is at the volume's root, and a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place). Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
+const OTHER_METHOD = `a rollback works only for a migration from file storage, and only if the config key carry has the same value as during the migration. The old store is still complete on the volume of the first server: file storage is at the volume's root, and a Raft store is in .openbao-raft-migration/old-raft (with carry none, it is still in its original place). Do not delete it. ${docsPath("data-paths.md#rolling-back")} describes how to roll back by hand`;
 
 /**
  * The advice for a server that runs on Raft, although neither a suspended release nor the journal shows that

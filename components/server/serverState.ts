@@ -33,21 +33,21 @@ export interface ServerState {
 
 /** @throws Error if the release or the StatefulSet is missing. */
 export async function readServerState(ctx: StepContext): Promise<ServerState> {
-  const { release: name, path } = ctx.input;
+  const { release: name, path: method } = ctx.input;
   const pod = findPod(ctx, `${name}-0`);
   const [release, statefulSet, pod0, status0, migrationEntry] = await Promise.all([
     readRelease(ctx.kube, ctx.input),
     readStatefulSet(ctx),
     pod,
     pod.then((seen) => (isScheduled(seen) ? readSealStatus(ctx, `${name}-0`) : undefined)),
-    path.movedBy && ctx.journal.done(path.movedBy),
+    method.movedBy && ctx.journal.done(method.movedBy),
   ]);
   return {
     release,
     statefulSet,
     pod0,
     status0,
-    isMigrated: isMigrated(path, status0, () => migrationEntry !== undefined),
+    isMigrated: isMigrated(method, status0, () => migrationEntry !== undefined),
     valuesSelectRaft: wantsRaft(release),
   };
 }

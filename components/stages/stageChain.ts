@@ -50,7 +50,7 @@ export class StageChain {
     const { config, state, journal } = this.gate;
     const evidence = await readEvidence(this.gate, stage);
     const stopsNext =
-      stage === "backup" && !state.path.keepsStore && lastDone(journal, "unseal-0") === undefined;
+      stage === "backup" && !state.method.keepsStore && lastDone(journal, "unseal-0") === undefined;
     if (stage !== config.stage)
       exportEarly({ target: targetOf(this.gate), evidence, ...(stopsNext && outageWarning(config)) });
     return evidence;

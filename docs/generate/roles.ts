@@ -36,7 +36,7 @@ export interface RoleUse {
   readonly namespace: string;
   readonly delivery: MigrationConfig["delivery"];
   /** @default every migration method */
-  readonly path?: MigrationMethod;
+  readonly method?: MigrationMethod;
   /**
    * The namespace of the Kustomization that applies the HelmRelease, and of its source. @default there is no
    * Kustomization
@@ -83,7 +83,7 @@ export function rolesFor(use: RoleUse): RbacObject[] {
   const owner = [...OWNER_PERMISSIONS, ...RESOURCE_SET_PERMISSIONS, ...sources, ...CONTROLLER_READS];
   return [
     ...roleWithBinding("Role", namespaced, use, use.namespace),
-    ...(use.path?.makesNewKeys === false
+    ...(use.method?.makesNewKeys === false
       ? []
       : roleWithBinding("Role", RESEED_PERMISSIONS, use, use.namespace, `${ROLE_NAME}-reseed`)),
     ...roleWithBinding("Role", DRY_RUN_PERMISSIONS, use, use.namespace, `${ROLE_NAME}-dry-runs`),

@@ -57,21 +57,21 @@ The last argument is the name of the step's file. Add \`context\`, \`delivery\`,
 them. \`land-git\` also needs \`git\` and \`performanceMultiplier\`.
 `.split("\n");
 
-function planForPath(path: keyof typeof MIGRATION_METHODS): StepRecord[] {
+function planForMethod(method: keyof typeof MIGRATION_METHODS): StepRecord[] {
   // A plan for two nodes has exactly one follower, whose steps stand for those of every follower.
-  return planSteps(2, MIGRATION_METHODS[path]).map((step) => ({
+  return planSteps(2, MIGRATION_METHODS[method]).map((step) => ({
     ...step,
     id: step.id.replace(/-1$/, "-N"),
   }));
 }
 
 /** Describes a migration method for users. The name "restore-file" is internal, and no config key accepts it. */
-function describePath(path: keyof typeof MIGRATION_METHODS): string {
-  if (path === "restore-file") return "`restore` (snapshot from a file)";
-  return path === "restore" ? "`restore` (snapshot from the server)" : `\`${path}\``;
+function describeMethod(method: keyof typeof MIGRATION_METHODS): string {
+  if (method === "restore-file") return "`restore` (snapshot from a file)";
+  return method === "restore" ? "`restore` (snapshot from the server)" : `\`${method}\``;
 }
 
-const PATHS = Object.keys(MIGRATION_METHODS) as (keyof typeof MIGRATION_METHODS)[];
+const METHODS = Object.keys(MIGRATION_METHODS) as (keyof typeof MIGRATION_METHODS)[];
 
 /**
  * Returns the steps of all migration methods without duplicates, in an order that is consistent with each migration
@@ -79,7 +79,7 @@ const PATHS = Object.keys(MIGRATION_METHODS) as (keyof typeof MIGRATION_METHODS)
  */
 export function everyStep(): StepRecord[] {
   const all: StepRecord[] = [];
-  for (const steps of PATHS.map(planForPath)) {
+  for (const steps of METHODS.map(planForMethod)) {
     steps.forEach((step, at) => {
       if (all.some(({ id }) => id === step.id)) return;
       const next = steps.slice(at + 1).find((later) => all.some(({ id }) => id === later.id));
@@ -101,9 +101,11 @@ function stepSection({ id, script, needs, hazards }: StepRecord, source: string)
   const [, before, after = ""] = /Before: (.*) After: (.*)/.exec(comment) ?? [];
   if (before === undefined)
     throw new Error(`${script}.ts must begin with "// Before: ..." and "// After: ..."`);
-  const paths = PATHS.filter((path) => planForPath(path).some((step) => step.id === id));
+  const methods = METHODS.filter((method) => planForMethod(method).some((step) => step.id === id));
   const only = [
-    ...(paths.length % PATHS.length === 0 ? [] : [`migration method ${paths.map(describePath).join(", ")}`]),
+    ...(methods.length % METHODS.length === 0
+      ? []
+      : [`migration method ${methods.map(describeMethod).join(", ")}`]),
     ...(needs === undefined ? [] : [needs]),
   ];
   return [

@@ -215,7 +215,7 @@ async function measure(kube: KubeClient, keys: number, options: BenchOptions): P
     else {
       if (run > 1) await reinstallSource(kube, keys, options);
       const fresh = (stack = await newStack(folder, options));
-      migrate = () => runStages(fresh, kube, { kill: false, carry: "migrate", until: "cutover" }, log);
+      migrate = () => runStages(fresh, kube, { kill: false, method: "migrate", until: "cutover" }, log);
     }
     const one = await measureProgram(kube, folder, migrate);
     log(`${keys} keys by program: outage ${(one.outageMs / 1000).toFixed(1)} s, copy ${one.copySeconds} s`);

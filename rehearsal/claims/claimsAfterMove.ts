@@ -4,7 +4,7 @@ import type { LoadLog } from "../load/loadLog";
 import { servedClaim } from "./servedClaim";
 import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
 import { includesStage } from "../options/lastStage";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import type { ArgoCdKind } from "../argoCd/chartApplier";
 import { syncedClaim } from "./argoCdClaims";
 import { unreviewedClaims } from "./driftClaims";
@@ -38,7 +38,7 @@ export async function claimsAfterMove(
 ): Promise<Claim[]> {
   const { names } = options;
   // Only a migration from file storage changes which Service the Ingress points to.
-  const isRerouted = REHEARSED_PATHS[options.carry].fromFileStorage && (load.roads ?? []).length > 0;
+  const isRerouted = REHEARSED_METHODS[options.method].fromFileStorage && (load.roads ?? []).length > 0;
   const sinceCutover = [
     ...(isRerouted ? [servedClaim(load, journal)] : []),
     ...(keepsFileStorage(options) ? await fileStorageClaims(kube, names) : []),

@@ -8,7 +8,7 @@ import { volumeFolder } from "../cluster/claimVolume";
 import { setAsideAt } from "../load/lostByRollback";
 import type { RehearsalOptions } from "../options/options";
 import type { Claim } from "./claim";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { dataClaim, type SourceNames } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 
@@ -34,10 +34,10 @@ export const FENCE = "core/_migration";
  */
 export function keepsFileStorage({
   context,
-  carry,
+  method,
   cleanup,
-}: Pick<RehearsalOptions, "context" | "carry" | "cleanup">): boolean {
-  return context === undefined && REHEARSED_PATHS[carry].fromFileStorage && !cleanup;
+}: Pick<RehearsalOptions, "context" | "method" | "cleanup">): boolean {
+  return context === undefined && REHEARSED_METHODS[method].fromFileStorage && !cleanup;
 }
 
 /**

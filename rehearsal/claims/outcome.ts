@@ -29,7 +29,7 @@ import {
 import { verifyAcknowledged, type AcknowledgedCheck } from "../load/verifyAcknowledged";
 import type { RehearsalOptions } from "../options/options";
 import { finalServers, includesStage } from "../options/lastStage";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import type { SourceContent } from "../source/content";
 import { spellCount } from "../objects/names";
 import { ONE_KEY, type SourceSeal } from "../options/seal";
@@ -148,7 +148,7 @@ export function outcomeClaims(
   load: LoadLog,
   noChange: boolean,
   evidence: unknown,
-  carry: RehearsalOptions["carry"] = "migrate",
+  method: RehearsalOptions["method"] = "migrate",
   seal: SourceSeal = ONE_KEY,
 ): Claim[] {
   const parsed = parseEvidence(evidence);
@@ -161,7 +161,7 @@ export function outcomeClaims(
   const leaders = peers.filter((peer) => peer.leader).length;
   const before = outcome.sourceId ?? recordedFacts(outcome, "inventory-cutover").clusterId;
   const summary = summarise(load);
-  const { startsEmpty, usesSnapshot } = REHEARSED_PATHS[carry];
+  const { startsEmpty, usesSnapshot } = REHEARSED_METHODS[method];
   return [
     {
       claim: `${spellCount(replicas)} and one leader`,
@@ -187,7 +187,7 @@ export function outcomeClaims(
       ),
       seen: `starts: ${outcome.starts.join(", ")}`,
     },
-    migrationMethodClaim(outcome, carry, seal),
+    migrationMethodClaim(outcome, method, seal),
     ...(outcome.seals === undefined ? [] : [sealClaim(outcome.seals, seal)]),
     ...(outcome.tls === undefined ? [] : tlsClaims(outcome.tls, configured, replicas)),
     ...comparisonClaims(outcome, load),
@@ -307,11 +307,11 @@ function abandonedStoreClaims({ givenUp, journal, sourceId }: Outcome, load: Loa
  */
 function migrationMethodClaim(
   outcome: Outcome,
-  carry: RehearsalOptions["carry"],
+  method: RehearsalOptions["method"],
   { kind }: SourceSeal,
 ): Claim {
-  const path = REHEARSED_PATHS[carry];
-  if (path.fromFileStorage) {
+  const properties = REHEARSED_METHODS[method];
+  if (properties.fromFileStorage) {
     const carried = recordedFacts(outcome, "carry");
     // The Raft store may have more entries than the file storage. They were prepared during the trial
     // migration on a copy of the data: Raft's TLS keyring, and any repaired mount tables.
@@ -323,17 +323,17 @@ function migrationMethodClaim(
       seen: `${entries} entries in both manifests, ${String(carried.copied)} copied${more === 0 ? "" : `, ${more} of them from the trial`}`,
     };
   }
-  const taken = recordedFacts(outcome, path.finalSnapshot ? "final-snapshot" : "snapshot");
+  const taken = recordedFacts(outcome, properties.finalSnapshot ? "final-snapshot" : "snapshot");
   const digest = String(taken.sha256).slice(0, 12);
   const proved = taken.keyProved === true;
-  if (path.keepsStore && kind !== "shamir" && kind !== "file") {
+  if (properties.keepsStore && kind !== "shamir" && kind !== "file") {
     return {
       claim: "the backup is a complete snapshot",
       holds: Number(taken.stateBytes) > 0,
       seen: `${digest}, ${String(taken.stateBytes)} bytes of state`,
     };
   }
-  if (path.keepsStore) {
+  if (properties.keepsStore) {
     return {
       claim: "the backup is a complete snapshot that the stored key unseals",
       holds: proved,
@@ -342,7 +342,7 @@ function migrationMethodClaim(
   }
   const restored = recordedFacts(outcome, "restore");
   return {
-    claim: `the ${path.finalSnapshot ? "snapshot of the stopped store" : "existing snapshot file"} was restored, and the stored key unseals it`,
+    claim: `the ${properties.finalSnapshot ? "snapshot of the stopped store" : "existing snapshot file"} was restored, and the stored key unseals it`,
     ofContent: true,
     holds: proved && restored.sha256 === taken.sha256,
     seen: `${digest} taken, ${String(restored.sha256).slice(0, 12)} restored`,

@@ -1,7 +1,7 @@
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { failedRequests, type LoadLog } from "../load/loadLog";
 import type { RehearsalOptions } from "../options/options";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import type { StageRun } from "../pulumi/runStages";
 import type { Claim } from "./claim";
 
@@ -55,7 +55,7 @@ export function expectsNoFailedRequests(options: RehearsalOptions): boolean {
   const isOutsideOurControl = deliveryInfo(options).userAppliesValues;
   const hasUserValues = options.like !== undefined || options.values !== undefined;
   return (
-    REHEARSED_PATHS[options.carry].fromFileStorage &&
+    REHEARSED_METHODS[options.method].fromFileStorage &&
     !hasPlannedOutages(options) &&
     !isOutsideOurControl &&
     !hasUserValues &&

@@ -14,7 +14,7 @@ import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { helmOwnerOf } from "../../components/release/record/helmName";
 import { namesOf, PLATFORM_NAMES } from "../objects/names";
 import { MOST_KEYS, RELEASE_NAME } from "../options/options";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { parseSeal, sealText, type SourceSeal } from "../options/seal";
 import { likePods } from "./likePods";
 import { likeServerConfig } from "./likeServerConfig";
@@ -61,8 +61,8 @@ export function derive(production: Production, today = new Date().toISOString().
   const { seal, harden, notRehearsed: ofSeal } = likeSeal(production);
   const [openbao, chart] = [openBaoVersion(production), chartVersion(production)];
   const release = likeRelease(production);
-  const carry = migrationMethod(config).name;
-  const storage = REHEARSED_PATHS[carry].storages.find((one) => one === sourceStorage(serverConfig).type);
+  const method = migrationMethod(config).name;
+  const storage = REHEARSED_METHODS[method].storages.find((one) => one === sourceStorage(serverConfig).type);
   const keys =
     entries === undefined
       ? undefined
@@ -71,7 +71,7 @@ export function derive(production: Production, today = new Date().toISOString().
     openbao,
     delivery: config.delivery,
     release,
-    carry,
+    carry: method,
     storage,
     "random-ids": storage === "raft" && !statefulSetView(statefulSet).setsNodeId,
     replicas: config.replicas,

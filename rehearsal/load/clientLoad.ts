@@ -15,7 +15,7 @@ import {
 } from "../objects/clientObjects";
 import { GO_TIMEOUT_MS, type GoClients } from "../objects/goClients";
 import type { RehearsalOptions } from "../options/options";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { IDENTITY_ROLE } from "../source/identityTokens";
 import type { Encryption } from "./client/encryption";
 import { followPodLog, type FollowedPodLog } from "./followedPodLog";
@@ -71,9 +71,9 @@ export interface LoadOptions {
  */
 export function rehearsalLoad(
   kube: KubeClient,
-  { names, tls, carry }: Pick<RehearsalOptions, "names" | "tls" | "carry">,
+  { names, tls, method }: Pick<RehearsalOptions, "names" | "tls" | "method">,
 ): LoadOptions {
-  const encryption = { provokes: REHEARSED_PATHS[carry].fromFileStorage };
+  const encryption = { provokes: REHEARSED_METHODS[method].fromFileStorage };
   return { kube, names, tls, encryption, identityRole: IDENTITY_ROLE };
 }
 

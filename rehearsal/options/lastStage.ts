@@ -1,7 +1,7 @@
 // The option --until, which ends a rehearsal early and runs several stages in one `pulumi up`.
 import { reaches, type Stage } from "../../components/config/configSchema";
 import type { MethodName } from "../../components/config/migrationMethod";
-import { REHEARSED_PATHS } from "./rehearsedPath";
+import { REHEARSED_METHODS } from "./rehearsedMethod";
 
 /** The stages with which a rehearsal can end. Before the cutover, there is nothing to check. */
 export const LAST_STAGES: readonly Stage[] = ["cutover", "replicas", "verify", "land"];
@@ -16,11 +16,11 @@ interface Ending {
 }
 
 interface OtherOptions {
-  readonly carry: MethodName;
+  readonly method: MethodName;
   readonly kill: boolean;
   readonly cleanup: boolean;
   readonly flux: boolean;
-  readonly way?: string;
+  readonly rollbackMode?: string;
   readonly like?: string;
   readonly harden?: object;
 }
@@ -37,22 +37,22 @@ export function finalServers(options: Ending & { readonly replicas: number }): n
 
 /** Returns a message for each option that does not work with `--until`. */
 export function untilProblems(options: Ending & OtherOptions): string[] {
-  const { until, kill, way, like, carry, harden, cleanup, flux, endsRolledBack = false } = options;
-  if (endsRolledBack && way !== "keep-writes")
+  const { until, kill, rollbackMode, like, method, harden, cleanup, flux, endsRolledBack = false } = options;
+  if (endsRolledBack && rollbackMode !== "keep-writes")
     return [
       "--until rollback without --way keep-writes: a rehearsal can end only after this rollback mode; add --rollback replicas --way keep-writes",
     ];
   const endsEarly = !includesStage(options, "land");
   const given = `--until ${endsRolledBack ? AFTER_ROLLBACK : until}`;
   const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
-    [kill && way === undefined, "--kill", "that option needs a run for each stage"],
+    [kill && rollbackMode === undefined, "--kill", "that option needs a run for each stage"],
     [endsEarly && like !== undefined, "--like", "production needs the evidence of every stage"],
     [endsEarly && harden !== undefined, "--harden", "that option needs stage land"],
     [endsEarly && cleanup, "--cleanup", "that option needs stage land"],
     [endsEarly && flux, "--flux", "that option needs stage land"],
     [
-      endsEarly && !REHEARSED_PATHS[carry].fromFileStorage,
-      `--carry ${carry}`,
+      endsEarly && !REHEARSED_METHODS[method].fromFileStorage,
+      `--carry ${method}`,
       "only --carry migrate can end before stage land",
     ],
   ];

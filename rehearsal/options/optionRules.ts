@@ -1,6 +1,6 @@
 import { usesDelivery } from "../../components/config/deliveryConfig";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
-import { REHEARSED_PATHS } from "./rehearsedPath";
+import { REHEARSED_METHODS } from "./rehearsedMethod";
 import { PLATFORM_NAMES } from "../objects/names";
 import { sealText, type Hook, hookOf } from "./seal";
 import { untilProblems } from "./lastStage";
@@ -19,11 +19,11 @@ export function combinationProblems(options: RehearsalOptions): string[] {
 
 /** Returns a message for each combination of options that is not supported. */
 function conflictProblems({
-  carry,
+  method,
   storage,
   lost,
   rollback,
-  way,
+  rollbackMode,
   delivery,
   context,
   tls,
@@ -43,7 +43,7 @@ function conflictProblems({
   roundTripMs,
 }: RehearsalOptions): string[] {
   const problems: string[] = [];
-  const path = REHEARSED_PATHS[carry];
+  const properties = REHEARSED_METHODS[method];
   const isArgoCd = rehearsesWithArgoCd({ delivery });
   if (harden !== undefined && (flux || isArgoCd))
     problems.push(
@@ -64,51 +64,51 @@ function conflictProblems({
       "--flux with --history upgraded: the rehearsal does not commit the upgrade to Git, where Flux would read it; leave one of the two out",
     );
   if (
-    way !== undefined &&
-    !(way === "one-node" ? ["replicas", "verify"] : ["cutover", "replicas", "verify"]).includes(
+    rollbackMode !== undefined &&
+    !(rollbackMode === "one-node" ? ["replicas", "verify"] : ["cutover", "replicas", "verify"]).includes(
       rollback ?? "",
     )
   )
     problems.push(
-      `--way ${way} without a stage that this rollback mode can roll back: add --rollback verify`,
+      `--way ${rollbackMode} without a stage that this rollback mode can roll back: add --rollback verify`,
     );
-  if (way === "keep-writes" && !path.fromFileStorage)
+  if (rollbackMode === "keep-writes" && !properties.fromFileStorage)
     problems.push(
-      `--way keep-writes with --carry ${carry}: this rollback mode works only with --carry migrate; use --way one-node`,
+      `--way keep-writes with --carry ${method}: this rollback mode works only with --carry migrate; use --way one-node`,
     );
-  if (rollback !== undefined && way === undefined && storage !== "file") {
+  if (rollback !== undefined && rollbackMode === undefined && storage !== "file") {
     problems.push(
-      `--rollback ${rollback} with --carry ${carry}: without --way, only a migration from file storage can be rolled back; leave --rollback out, or use --carry reseed --storage file`,
+      `--rollback ${rollback} with --carry ${method}: without --way, only a migration from file storage can be rolled back; leave --rollback out, or use --carry reseed --storage file`,
     );
   }
-  if (isArgoCd && path.startsEmpty)
+  if (isArgoCd && properties.startsEmpty)
     problems.push(
-      `--delivery ${delivery} with --carry ${carry}: this delivery works only with --carry migrate or --carry none`,
+      `--delivery ${delivery} with --carry ${method}: this delivery works only with --carry migrate or --carry none`,
     );
-  if (!path.storages.includes(storage))
+  if (!properties.storages.includes(storage))
     problems.push(
-      `--storage ${storage} with --carry ${carry}: only --carry reseed can start from either storage; leave --storage out`,
+      `--storage ${storage} with --carry ${method}: only --carry reseed can start from either storage; leave --storage out`,
     );
   if (randomIds && storage !== "raft")
     problems.push(`--random-ids with --storage ${storage}: only a source on Raft has node ids; leave it out`);
-  if (lost && (!path.fromSnapshotFile || context !== undefined)) {
+  if (lost && (!properties.fromSnapshotFile || context !== undefined)) {
     problems.push(
-      `--lost with --carry ${carry}${context === undefined ? "" : " and --context"}: --lost empties a volume of the throw-away cluster, and works only with --carry restore-file; leave --lost out`,
+      `--lost with --carry ${method}${context === undefined ? "" : " and --context"}: --lost empties a volume of the throw-away cluster, and works only with --carry restore-file; leave --lost out`,
     );
   }
-  if (tls && path.makesNewKeys)
+  if (tls && properties.makesNewKeys)
     problems.push(
       "--tls with --carry reseed: the Job that fills the new store does not support TLS; leave one of the two out",
     );
-  if (cleanup && (!path.fromFileStorage || context !== undefined)) {
+  if (cleanup && (!properties.fromFileStorage || context !== undefined)) {
     problems.push(
-      `--cleanup with --carry ${carry}${context === undefined ? "" : " and --context"}: --cleanup checks a volume of the throw-away cluster, and works only with --carry migrate; leave --cleanup out`,
+      `--cleanup with --carry ${method}${context === undefined ? "" : " and --context"}: --cleanup checks a volume of the throw-away cluster, and works only with --carry migrate; leave --cleanup out`,
     );
   }
   if (
     flux &&
     (context !== undefined ||
-      !path.fromFileStorage ||
+      !properties.fromFileStorage ||
       rollback !== undefined ||
       !usesDelivery("flux", { delivery }))
   ) {
@@ -127,21 +127,25 @@ function conflictProblems({
     );
   if (keep && down)
     problems.push("--keep with --down: the cluster either stays or is removed; leave one of the two out");
-  if (sops && !path.makesNewKeys)
-    problems.push(`--sops with --carry ${carry}: only a reseed makes new keys; leave one of the two out`);
+  if (sops && !properties.makesNewKeys)
+    problems.push(`--sops with --carry ${method}: only a reseed makes new keys; leave one of the two out`);
   return problems;
 }
 
 /** Returns a message for each option with which a failed cutover cannot be rehearsed. */
 function failedCutoverProblems({
   failedCutover,
-  carry,
+  method,
   delivery,
   flux,
   rollback,
 }: RehearsalOptions): string[] {
   const table: readonly (readonly [isGiven: boolean, option: string, why: string])[] = [
-    [!REHEARSED_PATHS[carry].fromFileStorage, `--carry ${carry}`, "--undo-on-failure needs --carry migrate"],
+    [
+      !REHEARSED_METHODS[method].fromFileStorage,
+      `--carry ${method}`,
+      "--undo-on-failure needs --carry migrate",
+    ],
     [
       deliveryInfo({ delivery }).userAppliesValues,
       `--delivery ${delivery}`,
@@ -162,11 +166,11 @@ function failedCutoverProblems({
 export function sealProblems({
   seal,
   hook = hookOf({ seal }),
-  carry,
+  method,
   harden,
-}: Pick<RehearsalOptions, "seal" | "carry" | "harden"> & { readonly hook?: Hook }): string[] {
+}: Pick<RehearsalOptions, "seal" | "method" | "harden"> & { readonly hook?: Hook }): string[] {
   const inSecret = seal.kind === "shamir";
-  const { startsEmpty, makesNewKeys } = REHEARSED_PATHS[carry];
+  const { startsEmpty, makesNewKeys } = REHEARSED_METHODS[method];
   const problems: string[] = [];
   if (!inSecret && hook !== "none")
     problems.push(
@@ -174,15 +178,15 @@ export function sealProblems({
     );
   if (startsEmpty && !inSecret)
     problems.push(
-      `--seal ${sealText(seal)} with --carry ${carry}: a new store needs an unseal key in the key Secret; use --carry migrate or none`,
+      `--seal ${sealText(seal)} with --carry ${method}: a new store needs an unseal key in the key Secret; use --carry migrate or none`,
     );
   if (makesNewKeys && inSecret && seal.shares > 1)
     problems.push(
-      `--seal ${sealText(seal)} with --carry ${carry}: a reseed creates a single unseal key, not several shares; leave one of the two out`,
+      `--seal ${sealText(seal)} with --carry ${method}: a reseed creates a single unseal key, not several shares; leave one of the two out`,
     );
   if (harden !== undefined && (!inSecret || makesNewKeys))
     problems.push(
-      `--harden ${sealText(harden)} with ${inSecret ? `--carry ${carry}` : `--seal ${sealText(seal)}`}: stage harden needs a migrated server whose original unseal key is in a Secret; leave one of the two out`,
+      `--harden ${sealText(harden)} with ${inSecret ? `--carry ${method}` : `--seal ${sealText(seal)}`}: stage harden needs a migrated server whose original unseal key is in a Secret; leave one of the two out`,
     );
   return problems;
 }

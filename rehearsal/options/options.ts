@@ -3,7 +3,7 @@ import { type MethodName } from "../../components/config/migrationMethod";
 import { type Delivery } from "../../components/config/deliveryConfig";
 import { type Stage } from "../../components/config/configSchema";
 import { type FailureName } from "./failures";
-import { type SourceStorageKind } from "./rehearsedPath";
+import { type SourceStorageKind } from "./rehearsedMethod";
 import { PROBES, type SourceNames, TOKENS } from "../objects/names";
 import { type Hardening, type SourceSeal, type Hook } from "./seal";
 
@@ -55,7 +55,7 @@ export interface RehearsalOptions {
    * The migration method. In the stack's config, the method restore-file is selected by setting the key
    * `carry` to restore and the key `snapshot.from` to file.
    */
-  readonly carry: MethodName;
+  readonly method: MethodName;
   /** The source server's storage backend. "raft" means a single Raft node. */
   readonly storage: SourceStorageKind;
   /** Delete the source server's data before the migration begins. */
@@ -89,7 +89,7 @@ export interface RehearsalOptions {
   /** Make a first cutover fail while the server is down, so that `--undo-on-failure` rolls it back. */
   readonly failedCutover: boolean;
   /** The rollback mode. @default the mode that discards the writes made since the cutover */
-  readonly way?: WriteKeepingMode;
+  readonly rollbackMode?: WriteKeepingMode;
   /**
    * Install the source server from a local Git server, with the real source-controller and
    * kustomize-controller of Flux.

@@ -5,7 +5,7 @@ import { DELIVERIES } from "../../components/config/deliveryConfig";
 import { STAGES, type Stage } from "../../components/config/configSchema";
 import { backendProblem } from "./backend";
 import { DEFAULT_FAILURES, FAILURES, parseFailures, type FailureName } from "./failures";
-import { REHEARSED_PATHS } from "./rehearsedPath";
+import { REHEARSED_METHODS } from "./rehearsedMethod";
 import { NAMESPACES, namesOf, PLATFORM_NAMES, PROBES, TOKENS } from "../objects/names";
 import { parseHardening, ONE_KEY, parseSeal, SEALS, sealText, hookOf, HOOKS } from "./seal";
 import { HELP_HINT } from "./usage";
@@ -84,7 +84,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   const { "random-ids": randomIds, "made-by": madeBy, "failed-cutover": failedCutover, ...same } = more;
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
-  const carry = oneOf("carry", values.carry, METHOD_NAMES) ?? "migrate";
+  const method = oneOf("carry", values.carry, METHOD_NAMES) ?? "migrate";
   const opening = {
     seal: parseSeal(seal) ?? ONE_KEY,
     ...(hook !== undefined && { hook: oneOf("hook", hook, HOOKS) ?? "once" }),
@@ -109,14 +109,15 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     replicas: Number(
       oneOf("replicas", replicas, values.like === undefined ? ["1", "3"] : ["1", "3", "5", "7"]) ?? 3,
     ),
-    carry,
+    method,
     storage:
       (storage !== undefined && oneOf("storage", storage, ["file", "raft"])) ||
-      REHEARSED_PATHS[carry].storages[0],
+      REHEARSED_METHODS[method].storages[0],
     delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",
     names: namesOf(release),
     probe:
-      oneOf("probe", probe ?? (REHEARSED_PATHS[carry].fromFileStorage ? "exec" : "http"), PROBES) ?? "exec",
+      oneOf("probe", probe ?? (REHEARSED_METHODS[method].fromFileStorage ? "exec" : "http"), PROBES) ??
+      "exec",
     failures: failuresOf(failures, problems),
     ...(harden !== undefined && { harden: parseHardening(harden) }),
     ...(rollbackStage === "harden"
@@ -124,7 +125,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       : rollbackStage !== undefined && { rollback: rollbackStage }),
     ...(until !== undefined &&
       endingOf(oneOf("until", until, [...LAST_STAGES, AFTER_ROLLBACK]), rollbackStage)),
-    ...(way !== undefined && { way: oneOf("way", way, WRITE_KEEPING_MODES) ?? "keep-writes" }),
+    ...(way !== undefined && { rollbackMode: oneOf("way", way, WRITE_KEEPING_MODES) ?? "keep-writes" }),
   };
   if (!/^\d+$/.test(keys) || read.keys < 10 || read.keys > MOST_KEYS)
     problems.push(`--keys ${JSON.stringify(keys)}: expected a whole number from 10 to 200000`);

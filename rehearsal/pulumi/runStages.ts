@@ -12,7 +12,7 @@ import { killWhen, type PulumiRun, type PulumiStack } from "./pulumiStack";
 import type { RehearsalOptions } from "../options/options";
 import type { KeyHolders } from "../keyHolders/keyHolders";
 import { isAutoUnseal, ONE_KEY, type SourceSeal } from "../options/seal";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { PLATFORM_NAMES, type SourceNames, dataClaim } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { killAtTheStop } from "./operatorDies";
@@ -108,7 +108,7 @@ const KILLED_ALONE = { replicas: "apply-replicas", verify: "restart-nodes" } as 
 export async function runStages(
   stack: PulumiStack,
   kube: KubeClient,
-  how: Pick<RehearsalOptions, "kill" | "rollback" | "carry"> & {
+  how: Pick<RehearsalOptions, "kill" | "rollback" | "method"> & {
     readonly storage?: RehearsalOptions["storage"];
     readonly seal?: SourceSeal;
     readonly names?: SourceNames;
@@ -134,7 +134,7 @@ export async function runStages(
   const victims: Readonly<Record<RunStage, string>> = {
     ...KILLED_IN,
     ...(how.replicas === 1 && KILLED_ALONE),
-    ...REHEARSED_PATHS[how.carry].killedIn,
+    ...REHEARSED_METHODS[how.method].killedIn,
     ...(how.hardenBy?.["shares"] !== undefined && { harden: "harden-shares" }),
   };
   const order = stageOrder({ ...how, hasLargeEntry: how.storage === "file" });
@@ -169,7 +169,7 @@ export async function runStages(
     // Merge the Git branch before killing Pulumi. A run that waits for the merge never starts to resume Flux
     // (step resume), and so could not be killed in that step.
     if (name === "land" && reviewed !== undefined) await reviewed(await stack.up());
-    if (killsEach && name === "cutover" && REHEARSED_PATHS[how.carry].fromFileStorage) {
+    if (killsEach && name === "cutover" && REHEARSED_METHODS[how.method].fromFileStorage) {
       const server = {
         release: (how.names ?? PLATFORM_NAMES).statefulSet,
         autoUnseals: isAutoUnseal(how.seal ?? ONE_KEY),
@@ -180,7 +180,7 @@ export async function runStages(
         );
     }
     if (killsEach) await killOnce(stack, kube, name, victims[name], log);
-    if (killsEach && name === "cutover" && !REHEARSED_PATHS[how.carry].keepsStore)
+    if (killsEach && name === "cutover" && !REHEARSED_METHODS[how.method].keepsStore)
       await how.keyHolders?.withoutOne(() => expectUnsealTimeout(stack, log));
     const runner =
       how.atOnce === true ? { stage: async () => [NO_PREVIEW, await stack.up()] as const } : stack;

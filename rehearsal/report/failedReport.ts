@@ -5,7 +5,7 @@ import type { SourceParts } from "../source/sourceParts";
 import type { StageFailed, StageRun } from "../pulumi/runStages";
 import type { RehearsalOptions } from "../options/options";
 import { finalServers } from "../options/lastStage";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { spellCount } from "../objects/names";
 import { partOf } from "../tools/toolList";
 import { commandPlugin } from "../tools/tools";
@@ -120,7 +120,7 @@ export function runFacts(
   const target =
     options.endsRolledBack === true ? "Raft and back" : spellCount(finalServers(options), "Raft node");
   return {
-    title: `OpenBao: ${REHEARSED_PATHS[options.carry].startsFrom} to ${target}, rehearsal`,
+    title: `OpenBao: ${REHEARSED_METHODS[options.method].startsFrom} to ${target}, rehearsal`,
     startedAt,
     keys: options.keys,
     seed: options.seed,

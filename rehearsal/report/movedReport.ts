@@ -33,11 +33,11 @@ export function movedReport({
   moreClaims,
 }: ReportInputs): RunReport {
   const carryFacts = recordedFacts(outcome, "carry");
-  const inventory = recordedFacts(outcome, `inventory-${MIGRATION_METHODS[options.carry].comparedWith}`);
+  const inventory = recordedFacts(outcome, `inventory-${MIGRATION_METHODS[options.method].comparedWith}`);
   const seconds = Number(carryFacts.copySeconds);
   const claims = [
     stagesClaim(stages),
-    ...outcomeClaims(outcome, load, noChange, evidence, options.carry, options.seal),
+    ...outcomeClaims(outcome, load, noChange, evidence, options.method, options.seal),
     ...moreClaims,
   ];
   const bare = bareReport({ facts, passed: stages, claims, load, journal: eventsOf(outcome.journal) });

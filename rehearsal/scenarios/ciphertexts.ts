@@ -6,7 +6,7 @@ import { loadLogs } from "../load/clientLoad";
 import { onRaftBetween, sinceSnapshot } from "../load/lostByRollback";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { finalServers, includesStage } from "../options/lastStage";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { baoSession } from "../source/baoSession";
 import { readSourceRootToken } from "../source/tokens";
 import type { Rehearsal } from "./setUp";
@@ -15,7 +15,7 @@ import type { Rehearsal } from "./setUp";
 export async function checkCiphertexts({ kube, options, runDir }: Rehearsal, when: string): Promise<Claim> {
   const token = await readSourceRootToken(kube);
   const journal = await readJournal(kube, SOURCE_NAMESPACE);
-  const discarded = (REHEARSED_PATHS[options.carry].fromSnapshotFile ? sinceSnapshot : onRaftBetween)(
+  const discarded = (REHEARSED_METHODS[options.method].fromSnapshotFile ? sinceSnapshot : onRaftBetween)(
     journal,
   );
   const replicas = finalServers(options);

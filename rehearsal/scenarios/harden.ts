@@ -65,12 +65,12 @@ async function harden(run: HardenRun): Promise<Hardened> {
     const rollbackClaims =
       options.hardenRollback === true ? await rollBackOrFail(run, config, { unsealKey, shares }) : [];
     const load = await startLoad(runDir, rehearsalLoad(kube, options));
-    const { kill, carry, replicas } = options;
+    const { kill, method, replicas } = options;
     let loadLog: LoadLog;
     let stages: StageRun[];
     let noChange: boolean;
     try {
-      stages = await runStages(stack, kube, { kill, carry, replicas, hardenBy: config }, log);
+      stages = await runStages(stack, kube, { kill, method, replicas, hardenBy: config }, log);
       noChange = changedNothing(await stack.up());
     } finally {
       loadLog = await load.stop();

@@ -15,7 +15,7 @@ import { roundsClaim } from "../claims/roundsClaim";
 import { failCutover } from "./failedCutover";
 import { rehearseHarden } from "./harden";
 import { observeOutcome } from "../claims/outcome";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { eventsOf, failedReport } from "../report/failedReport";
 import { movedReport } from "../report/movedReport";
 import { leakClaim } from "../claims/leaks/leakClaim";
@@ -37,7 +37,7 @@ import type { PulumiRun } from "../pulumi/pulumiStack";
  */
 export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const { options, kube, runDir, stack, facts, outside } = run;
-  const isRestored = REHEARSED_PATHS[options.carry].fromSnapshotFile;
+  const isRestored = REHEARSED_METHODS[options.method].fromSnapshotFile;
   const sourceId = isRestored ? await saveSourceSnapshot(kube, runDir, options) : undefined;
   const { stages, noChange, load, failed, rollbackHooks, undoClaims } = await migrateUnderLoad(run);
   if (failed !== undefined) return await reportFailure(run, failed, load);
@@ -57,7 +57,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
 
   const recovery = [...outside.recovery, ...hardened.keys];
   const isStraight =
-    !options.kill && !options.failedCutover && options.rollback === undefined && !options.way;
+    !options.kill && !options.failedCutover && options.rollback === undefined && !options.rollbackMode;
   const moreClaims = [
     decrypted,
     identityTokenClaim(load, "after the migration", outcome.journal),
@@ -90,14 +90,14 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
 }> {
   const { options, kube, runDir, stack, keyHolders, review, log } = run;
   // The other migration methods have no verified copy, so their comparisons take a deleted item for a lost one.
-  const deletes = REHEARSED_PATHS[options.carry].fromFileStorage;
+  const deletes = REHEARSED_METHODS[options.method].fromFileStorage;
   if (deletes) {
     const token = await readSourceRootToken(kube);
     await withServer(kube, options, (bao) => prepareServerInUse(baoSession(bao, token)));
   }
   const running = await startLoad(runDir, { ...rehearsalLoad(kube, options), deletes });
   log(`client load is writing${deletes ? ", deleting and recreating, under rate limit quotas" : ""}`);
-  const rollbackHooks = options.way && new KeepingRollback(run, options.way, running.file);
+  const rollbackHooks = options.rollbackMode && new KeepingRollback(run, options.rollbackMode, running.file);
   const stages: StageRun[] = [];
   const undoClaims: Claim[] = [];
   let load: LoadLog;
@@ -108,7 +108,7 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     await rollbackHooks?.prepare();
     // After a rollback to one node, the migration is still under way, and automatic sync stays off.
     const rolledBack = async () => {
-      if (review instanceof ArgoCdReview && options.way !== "one-node") await review.rolledBack();
+      if (review instanceof ArgoCdReview && options.rollbackMode !== "one-node") await review.rolledBack();
     };
     if (options.failedCutover) {
       const before = await runStages(stack, kube, { ...options, kill: false, until: "backup" }, log);

@@ -22,15 +22,15 @@ export async function runnerKubeconfig(
     delivery,
     flux,
     elsewhere,
-    carry,
-  }: Pick<RehearsalOptions, "context" | "delivery" | "flux" | "elsewhere" | "carry">,
+    method,
+  }: Pick<RehearsalOptions, "context" | "delivery" | "flux" | "elsewhere" | "method">,
   samples: readonly { readonly namespace: string }[],
 ): Promise<string> {
   if (context !== undefined) return process.env["KUBECONFIG"] ?? "";
   const objects = rolesFor({
     namespace: SOURCE_NAMESPACE,
     delivery,
-    path: MIGRATION_METHODS[carry],
+    method: MIGRATION_METHODS[method],
     ...(flux && { fluxNamespace: FLUX_NAMESPACE }),
     ...(rehearsesWithArgoCd({ delivery }) && { argoNamespace: ARGO_NAMESPACE }),
     ...(elsewhere && { releaseNamespace: FLUX_NAMESPACE }),

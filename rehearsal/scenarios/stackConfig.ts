@@ -13,7 +13,7 @@ import { ONE_KEY, shareKeys, type UnsealSetup } from "../options/seal";
 import { useSops } from "../source/sopsCheckout";
 import { TLS_CONFIG } from "../cluster/servers";
 import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
-import { REHEARSED_PATHS } from "../options/rehearsedPath";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { LATE } from "../source/loadEngines";
 import { REBUILT, RESEED_JOB } from "../source/reseedJob";
 import { usesDelivery } from "../../components/config/deliveryConfig";
@@ -58,7 +58,7 @@ function sealConfig(seal = ONE_KEY): Readonly<Record<string, unknown>> {
 
 /** Returns the config values of the rehearsal's stack, which override those in Pulumi.dev.yaml. */
 export async function stackConfig(
-  options: Pick<RehearsalOptions, "delivery" | "flux" | "sops" | "context" | "tls" | "carry"> &
+  options: Pick<RehearsalOptions, "delivery" | "flux" | "sops" | "context" | "tls" | "method"> &
     Pick<SourceContent, "namespaces"> &
     Pick<UnsealSetup, "seal"> &
     Partial<Pick<RehearsalOptions, "names" | "replicas">>,
@@ -79,20 +79,23 @@ export async function stackConfig(
     ...(options.context === undefined && { alerts: ALERTS_CONFIG }),
     ...(options.tls && { tls: TLS_CONFIG }),
     ...sealConfig(options.seal),
-    ...carryConfig(options, runDir),
+    ...methodConfig(options, runDir),
   };
 }
 
 /** The config keys that belong to the migration method. */
-function carryConfig(
-  { carry, namespaces }: Pick<RehearsalOptions, "carry"> & Pick<SourceContent, "namespaces">,
+function methodConfig(
+  { method, namespaces }: Pick<RehearsalOptions, "method"> & Pick<SourceContent, "namespaces">,
   runDir: string,
 ): Record<string, unknown> {
-  const { makesNewKeys, usesSnapshot, fromSnapshotFile } = REHEARSED_PATHS[carry];
+  const { makesNewKeys, usesSnapshot, fromSnapshotFile } = REHEARSED_METHODS[method];
   const file = join(runDir, "source.snap");
   if (fromSnapshotFile) return { carry: "restore", snapshot: { file, from: "file" } };
-  if (!makesNewKeys) return usesSnapshot ? { carry, snapshot: { file } } : { carry };
+  if (!makesNewKeys) return usesSnapshot ? { carry: method, snapshot: { file } } : { carry: method };
   const jobs = [{ name: RESEED_JOB, rebuilds: [REBUILT.path] }];
   const children = namespaceNames(namespaces).filter((name) => !name.includes("/"));
-  return { carry, reseed: { jobs, discard: [...DISCARDED_MOUNTS, ...children.map((name) => `${name}/`)] } };
+  return {
+    carry: method,
+    reseed: { jobs, discard: [...DISCARDED_MOUNTS, ...children.map((name) => `${name}/`)] },
+  };
 }

@@ -11,7 +11,7 @@ import type { UnsealSetup } from "../options/seal";
 import { withSeal } from "./sealValues";
 import { TLS_CA_FILE } from "../cluster/servers";
 import { withTls } from "./sourceTls";
-import type { SourceStorageKind } from "../options/rehearsedPath";
+import type { SourceStorageKind } from "../options/rehearsedMethod";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 
 /**

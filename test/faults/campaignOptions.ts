@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
 import { namedFaults } from "./chooseFaults";
 import { parseFault, stageOfStep } from "./fault";
 import type { FaultRunOptions } from "./faultRun";
@@ -85,7 +85,7 @@ export function campaignOf(args: readonly string[]): Campaign | undefined {
   ];
   if (one !== undefined && others.length > 0)
     throw new Error(`${others.join(" and ")} with ${one}: each is a run of its own; leave all but one out`);
-  if (kills !== undefined && REHEARSED_PATHS[path.carry].makesNewKeys)
+  if (kills !== undefined && REHEARSED_METHODS[path.method].makesNewKeys)
     throw new Error(
       "--leader-kills with --carry reseed: no client writes there, and nothing could be seen to be lost; leave one of the two out",
     );

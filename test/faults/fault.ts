@@ -35,7 +35,7 @@ export type Fault =
 /** A step has the same stage on each migration method that has it. */
 const STAGE_OF = new Map(
   Object.values(MIGRATION_METHODS)
-    .flatMap((path) => planSteps(3, path))
+    .flatMap((method) => planSteps(3, method))
     .map((record) => [record.id, record.stage]),
 );
 

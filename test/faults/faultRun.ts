@@ -9,7 +9,7 @@ import { startLoad } from "../../rehearsal/load/clientLoad";
 import { summarise } from "../../rehearsal/load/loadLog";
 import { changedNothing, selectRunStage, stageOrder, type RunStage } from "../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
 import type { SourceVariant } from "../../rehearsal/source/platformFiles";
@@ -85,7 +85,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunResult
   const before = await lookBefore(kube);
   const record = join(runDir, "calls");
   // Its token ends with the store that a reseed gives up.
-  const load = REHEARSED_PATHS[options.path.carry].makesNewKeys
+  const load = REHEARSED_METHODS[options.path.method].makesNewKeys
     ? undefined
     : await startLoad(runDir, {
         kube,
@@ -134,8 +134,8 @@ async function leadersKilled(
 /** What a run that failed left broken is mended, its source removed, and a new one made. @returns the stack that moves it */
 async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promise<PulumiStack> {
   const { kube, kubeconfig, runDir, keys, seed, log } = options;
-  const { carry, sops = false, seal = ONE_KEY } = options.path;
-  const { storages, makesNewKeys, fromSnapshotFile: isRestored } = REHEARSED_PATHS[carry];
+  const { method, sops = false, seal = ONE_KEY } = options.path;
+  const { storages, makesNewKeys, fromSnapshotFile: isRestored } = REHEARSED_METHODS[method];
   const storage = options.path.storage ?? storages[0];
   const source: SourceVariant = {
     delivery: "flux",
@@ -153,7 +153,7 @@ async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promis
   // After the sample: what a snapshot at hand lacks is lost, and an ExternalSecret of it would have nothing to read.
   if (isRestored) await saveSourceSnapshot(kube, runDir, { names: PLATFORM_NAMES });
   await acceptAlerts(kube);
-  const others = { carry, delivery: "flux", flux: false, elsewhere: false } as const;
+  const others = { method, delivery: "flux", flux: false, elsewhere: false } as const;
   await runnerKubeconfig(kube, others, samples);
   phases.end("install");
   const checkout = join(runDir, "platform");

@@ -2,7 +2,7 @@ import { METHOD_NAMES, type MethodName } from "../../components/config/migration
 import { MIGRATION_STAGES, type Stage } from "../../components/config/configSchema";
 import { LAST_STAGES } from "../../rehearsal/options/lastStage";
 import type { RunStage } from "../../rehearsal/pulumi/runStages";
-import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
 import { sealProblems } from "../../rehearsal/options/optionRules";
 import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/seal";
 
@@ -12,7 +12,7 @@ export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback",
 /** The way that each run of a campaign takes. */
 export interface MovePath {
   /** The migration method. @default migrate */
-  readonly carry: MethodName;
+  readonly method: MethodName;
   /** What the source runs on. @default Raft with one node for all paths but migrate */
   readonly storage?: "file";
   /** The new keys of a reseed are kept in Git, encrypted by the real sops, which is built once. */
@@ -39,9 +39,18 @@ function isStage(runStage: RunStage | undefined): boolean {
 }
 
 /** As options of `npm run faults`; "" for a plain migrate. */
-export function pathText({ carry, storage, sops, rollback, cleanup, seal, atOnce, until }: MovePath): string {
+export function pathText({
+  method,
+  storage,
+  sops,
+  rollback,
+  cleanup,
+  seal,
+  atOnce,
+  until,
+}: MovePath): string {
   return [
-    carry === "migrate" ? "" : ` --carry ${carry}`,
+    method === "migrate" ? "" : ` --carry ${method}`,
     storage === undefined ? "" : ` --storage ${storage}`,
     sops === true ? " --sops" : "",
     rollback === undefined ? "" : ` --rollback ${rollback}`,
@@ -63,25 +72,25 @@ export function movePathOf(values: {
   readonly "at-once": boolean;
   readonly until?: string | undefined;
 }): MovePath {
-  const carry = oneOf("carry", values.carry, METHOD_NAMES);
+  const method = oneOf("carry", values.carry, METHOD_NAMES);
   const rollback =
     values.rollback === undefined
       ? undefined
       : oneOf("rollback", values.rollback, MIGRATION_STAGES.slice(0, -1));
-  const { makesNewKeys, fromFileStorage } = REHEARSED_PATHS[carry];
+  const { makesNewKeys, fromFileStorage } = REHEARSED_METHODS[method];
   const { cleanup, sops, "at-once": atOnce } = values;
   const storage = values.storage === undefined ? undefined : oneOf("storage", values.storage, ["file"]);
   if (storage !== undefined && !makesNewKeys)
-    throw new Error(`--storage ${storage} with --carry ${carry}: it is for a reseed; leave it out`);
+    throw new Error(`--storage ${storage} with --carry ${method}: it is for a reseed; leave it out`);
   if (sops && !makesNewKeys)
-    throw new Error(`--sops with --carry ${carry}: only a reseed makes new keys; leave one of the two out`);
+    throw new Error(`--sops with --carry ${method}: only a reseed makes new keys; leave one of the two out`);
   if (!fromFileStorage && cleanup)
     throw new Error(
-      `--carry ${carry} with --cleanup: only carry migrate keeps a copy to remove; leave one of the two out`,
+      `--carry ${method} with --cleanup: only carry migrate keeps a copy to remove; leave one of the two out`,
     );
   if (!fromFileStorage && rollback !== undefined && storage === undefined)
     throw new Error(
-      `--carry ${carry} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
+      `--carry ${method} with --rollback: only a move from file storage can be taken back; leave --rollback out, or take --carry reseed --storage file`,
     );
   const until = values.until === undefined ? undefined : oneOf("until", values.until, LAST_STAGES);
   if (until !== undefined && (atOnce || cleanup || !fromFileStorage))
@@ -93,10 +102,10 @@ export function movePathOf(values: {
     throw new Error(
       `--seal ${JSON.stringify(values.seal)}: expected static, transit or shamir:SHARES/THRESHOLD, such as --seal transit; nobody types key shares here`,
     );
-  const [clash] = seal === undefined ? [] : sealProblems({ seal, carry });
+  const [clash] = seal === undefined ? [] : sealProblems({ seal, method });
   if (clash !== undefined) throw new Error(clash);
   return {
-    carry,
+    method,
     ...(seal !== undefined && { seal }),
     ...(storage !== undefined && { storage }),
     ...(sops && { sops }),

@@ -49,7 +49,7 @@ describe("the key Secret after a campaign's run (F1, F26)", () => {
   const faults = (unsealKey: string, rootToken: string) => {
     const data = secretOf(unsealKey, rootToken);
     const kube = new FakeKube().put("/api/v1/namespaces/openbao/secrets/openbao-unseal", { data });
-    return keyProblems({ kube, path: { carry: "migrate" } as never, before });
+    return keyProblems({ kube, path: { method: "migrate" } as never, before });
   };
 
   it("is what it was, or the run has failed", async () => {

@@ -7,7 +7,7 @@ import type { LoadLog } from "../../rehearsal/load/loadLog";
 import { outcomeClaims, observeOutcome } from "../../rehearsal/claims/outcome";
 import type { Claim } from "../../rehearsal/claims/claim";
 import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
-import { REHEARSED_PATHS } from "../../rehearsal/options/rehearsedPath";
+import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
 import { KEY_SECRET, PLATFORM_NAMES } from "../../rehearsal/objects/names";
 import { KEYS_PATH } from "../../rehearsal/source/initialise";
 import type { MovePath } from "./movePath";
@@ -71,7 +71,7 @@ async function claimsOfMove({
   kube,
   seed,
   keys,
-  path: { carry, cleanup, seal, until },
+  path: { method, cleanup, seal, until },
   stack,
   before,
   seen,
@@ -82,11 +82,11 @@ async function claimsOfMove({
     const keys = { unsealKey: held(KEY_SECRET.unsealKey), rootToken: held(KEY_SECRET.rootToken) };
     return await claimsOfReseed(kube, keys, before.clusterId, noChange, SOURCE);
   }
-  const sourceId = REHEARSED_PATHS[carry].fromSnapshotFile ? before.clusterId : undefined;
+  const sourceId = REHEARSED_METHODS[method].fromSnapshotFile ? before.clusterId : undefined;
   const outcome = await observeOutcome(kube, [seen], { seed, keys }, { ...SOURCE, until }, sourceId);
   const { evidence } = await stack.outputs();
-  const claims = outcomeClaims(outcome, seen, noChange, evidence, carry, seal);
-  if (!REHEARSED_PATHS[carry].fromFileStorage) return claims;
+  const claims = outcomeClaims(outcome, seen, noChange, evidence, method, seal);
+  if (!REHEARSED_METHODS[method].fromFileStorage) return claims;
   return [
     ...claims,
     ...(cleanup ? await cleanupClaims(kube, SOURCE.names) : await fileStorageClaims(kube, SOURCE.names)),
@@ -96,10 +96,10 @@ async function claimsOfMove({
 /** Only a reseed makes new keys. */
 export async function keyProblems({
   kube,
-  path: { carry },
+  path: { method },
   before,
 }: Pick<Moved, "kube" | "path" | "before">): Promise<string[]> {
-  if (REHEARSED_PATHS[carry].makesNewKeys) return [];
+  if (REHEARSED_METHODS[method].makesNewKeys) return [];
   const after = await keysNow(kube);
   const names = [...new Set([...Object.keys(before.keys), ...Object.keys(after)])];
   return names.every((name) => after[name] === before.keys[name])

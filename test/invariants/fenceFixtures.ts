@@ -223,17 +223,21 @@ interface Made {
 }
 
 /** All fixtures of a step of that path. */
-export function fenceFixtures(step: string, path: Path): FenceFixture[] {
-  const all: Record<string, Make> = { ...fixtures, ...(!path.fromFileStorage && carryFixtures), ...further };
+export function fenceFixtures(step: string, method: Path): FenceFixture[] {
+  const all: Record<string, Make> = {
+    ...fixtures,
+    ...(!method.fromFileStorage && carryFixtures),
+    ...further,
+  };
   return [
     ...Object.entries(all).map(([name, make]) => ({
-      name: `carry ${path.name}, ${name}`,
-      make: async () => ({ context: obeyed(await make(new StepFixture(step)), path) }),
+      name: `carry ${method.name}, ${name}`,
+      make: async () => ({ context: obeyed(await make(new StepFixture(step)), method) }),
     })),
     ...(step === "restore" || step === "init" ? EMPTY.map((state) => emptyStore(step, state)) : []),
-    ...(path.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
-    ...(path.fromFileStorage && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
-    ...(path.fromFileStorage && ["stop", "carry", "flip"].includes(step) ? [byPodRestart(step)] : []),
+    ...(method.fromFileStorage && BY_HELM.includes(step) ? HELM.map((one) => byHelm(step, one)) : []),
+    ...(method.fromFileStorage && step in BY_ARGO_CD ? [byArgoCd(step)] : []),
+    ...(method.fromFileStorage && ["stop", "carry", "flip"].includes(step) ? [byPodRestart(step)] : []),
     ...(step === "final-snapshot" ? [copied()] : []),
     ...(step === "follower-2" ? [failing()] : []),
     ...(step === "rollback-one-voter" ? [ledByFollower()] : []),

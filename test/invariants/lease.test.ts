@@ -32,15 +32,15 @@ const ONLY_LOOK = [
 
 /** Each step of any path once, with the paths that have it. */
 const steps = new Map<string, { record: StepRecord; paths: Path[] }>();
-for (const path of Object.values(MIGRATION_METHODS)) {
-  for (const record of planSteps(3, path)) {
+for (const method of Object.values(MIGRATION_METHODS)) {
+  for (const record of planSteps(3, method)) {
     // Its steps are tested with the real OpenBao, in test/contract.
     if (record.stage === "harden") continue;
     const known = steps.get(record.id) ?? { record, paths: [] };
     // What migrate has, too, before and after these stages is the same on each path.
     if (known.paths.includes(MIGRATION_METHODS.migrate) && !["backup", "cutover"].includes(record.stage))
       continue;
-    steps.set(record.id, { ...known, paths: [...known.paths, path] });
+    steps.set(record.id, { ...known, paths: [...known.paths, method] });
   }
 }
 
@@ -61,7 +61,7 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
         last = inTurn.catch(() => undefined);
         return inTurn;
       };
-      const all = paths.flatMap((path) => fenceFixtures(id, path));
+      const all = paths.flatMap((method) => fenceFixtures(id, method));
       const runs = await Promise.all(all.map(async (fixture) => ({ fixture, held: await run(fixture) })));
       // One of each kind: the others would lose the Lease in the same places.
       const different = new Map(runs.map((one) => [[...one.held.fences, ...one.held.writes].join(), one]));

@@ -42,7 +42,7 @@ describe("the steps of the stages in which the pause holds (hazard F53)", () => 
   const STAGES = ["cutover", "replicas", "verify", "rollback"];
   const scripts = new Set(
     Object.values(MIGRATION_METHODS)
-      .flatMap((path) => planSteps(3, path))
+      .flatMap((method) => planSteps(3, method))
       .filter(({ stage }) => STAGES.includes(stage))
       .map(({ script }) => script),
   );

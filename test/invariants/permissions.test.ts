@@ -78,22 +78,22 @@ describe("the rights that the gate asks for (F59)", () => {
     });
   }
 
-  for (const path of Object.values(MIGRATION_METHODS).filter(({ name }) => name !== "migrate")) {
-    const steps = planSteps(3, path).filter(
+  for (const method of Object.values(MIGRATION_METHODS).filter(({ name }) => name !== "migrate")) {
+    const steps = planSteps(3, method).filter(
       (one) => ["backup", "cutover"].includes(one.stage) || !ofMigrate.includes(one.id),
     );
     for (const record of steps) {
-      it(`hold what step ${record.id} uses with carry ${path.name}`, async () => {
+      it(`hold what step ${record.id} uses with carry ${method.name}`, async () => {
         const used = new Set<string>();
         for (const make of [...Object.values(fixtures), ...Object.values(carryFixtures)]) {
           const fixture = await make(new StepFixture(record.id));
-          const input = { ...fixture.context.input, path, reseed: RESEED };
+          const input = { ...fixture.context.input, path: method, reseed: RESEED };
           for (const permission of await permissionsOf(fixture, await scriptOf(record.script), input))
             used.add(permission);
         }
-        if (path.makesNewKeys) for (const permission of used) byReseed.add(permission);
+        if (method.makesNewKeys) for (const permission of used) byReseed.add(permission);
         const stage = askedUpTo(record.stage);
-        const more = (path.makesNewKeys ? RESEED_PERMISSIONS : []).filter((permission) =>
+        const more = (method.makesNewKeys ? RESEED_PERMISSIONS : []).filter((permission) =>
           reaches(stage, permission.stage),
         );
         const granted = new Set([...named(stage), ...more.map(permissionName)]);

@@ -50,11 +50,11 @@ function stepsBefore(id: string, steps: readonly StepRecord[]): StepRecord[] {
 /** The first operator's run has died directly after the entry "act" of step stop. */
 async function interrupted(
   proof: object,
-  path: MigrationMethod = MIGRATION_METHODS.migrate,
+  method: MigrationMethod = MIGRATION_METHODS.migrate,
 ): Promise<StepFixture> {
   const fixture = moved("stop");
   const facts = { store: "store", nodes: ["node-1"], file: "first.tar.gz", nodeId: "openbao-0", ...proof };
-  for (const { id } of stepsBefore("stop", planSteps(3, path))) await fixture.done(id, facts);
+  for (const { id } of stepsBefore("stop", planSteps(3, method))) await fixture.done(id, facts);
   return fixture.wrote("stop", "act");
 }
 
@@ -86,13 +86,13 @@ describe("every step before the stop finds its work done without a token, a key 
           assert.deepEqual(await unfinished(fixture, steps, key), []);
       });
 
-  for (const path of [MIGRATION_METHODS.restore, MIGRATION_METHODS.reseed])
-    it(`if the empty server of method ${path.name} runs`, async () => {
-      const fixture = await (await interrupted(PROOFS["a stored key"], path)).done("set-aside");
+  for (const method of [MIGRATION_METHODS.restore, MIGRATION_METHODS.reseed])
+    it(`if the empty server of method ${method.name} runs`, async () => {
+      const fixture = await (await interrupted(PROOFS["a stored key"], method)).done("set-aside");
       fixture.onRaft({ initialized: false, sealed: true });
       const snapshot = { file: MISSING_FILE, from: "source", maxAgeHours: 24 } as const;
-      const before = stepsBefore("stop", planSteps(3, path));
-      assert.deepEqual(await unfinished(fixture, before, { path, snapshot }), []);
+      const before = stepsBefore("stop", planSteps(3, method));
+      assert.deepEqual(await unfinished(fixture, before, { path: method, snapshot }), []);
     });
 });
 

@@ -16,7 +16,7 @@ const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>
 const guards: readonly { readonly name: string; readonly ids: readonly string[] }[] = [
   ...checks.map((check) => ({ name: `check ${check.id}`, ids: check.hazard.ids })),
   ...Object.values(MIGRATION_METHODS)
-    .flatMap((path) => planSteps(3, path))
+    .flatMap((method) => planSteps(3, method))
     .map((step) => ({
       name: `step ${step.id}`,
       ids: step.hazards,

@@ -121,8 +121,8 @@ describe("the Roles in docs/ (F59)", () => {
   });
 
   it("keeps apart what one migration method alone needs: whoever takes another leaves it out", () => {
-    const names = (path?: "migrate" | "reseed") =>
-      rolesFor({ ...CONFIG, ...(path && { path: MIGRATION_METHODS[path] }) })
+    const names = (method?: "migrate" | "reseed") =>
+      rolesFor({ ...CONFIG, ...(method && { method: MIGRATION_METHODS[method] }) })
         .filter(({ kind }) => kind === "Role")
         .map(({ metadata }) => `${metadata.namespace} ${metadata.name}`);
     const common = [

@@ -10,10 +10,10 @@ export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt")
 /** The steps of every migration method for three servers, one a line; paths whose stage has the same steps share its block. */
 export function planText(): string {
   const blocks = new Map<string, string[]>();
-  for (const path of Object.values(MIGRATION_METHODS)) {
-    for (const [stage, lines] of stagesOf(planSteps(3, path))) {
+  for (const method of Object.values(MIGRATION_METHODS)) {
+    for (const [stage, lines] of stagesOf(planSteps(3, method))) {
       const block = `${stage}\n${lines.join("\n")}\n`;
-      blocks.set(block, [...(blocks.get(block) ?? []), path.name]);
+      blocks.set(block, [...(blocks.get(block) ?? []), method.name]);
     }
   }
   return [...blocks].map(([block, paths]) => `# ${paths.join(", ")}: ${block}`).join("\n");

@@ -34,10 +34,10 @@ export async function refusesToAct(
   step: Step,
   fixture: StepFixture,
   hazard: string,
-  path: MethodName = "migrate",
+  method: MethodName = "migrate",
   input: Input = {},
 ): Promise<Refused> {
-  const refused = await refuses(runPhases(step, fixture.on(path, input)), hazard);
+  const refused = await refuses(runPhases(step, fixture.on(method, input)), hazard);
   assert.deepEqual(fixture.kube.writes, []);
   return refused;
 }

@@ -46,7 +46,7 @@ export class ReleasedMigration {
     await installSource({ ...CONTENT, ...source, log: console.log, kube });
     mkdirSync(runDir, { recursive: true, mode: 0o700 });
     await makePlatformCheckout(checkout, { hook: "once" });
-    const options = { delivery: "flux", carry: "migrate", flux: false, sops: false, tls: false } as const;
+    const options = { delivery: "flux", method: "migrate", flux: false, sops: false, tls: false } as const;
     const config = await stackConfig({ ...options, ...CONTENT }, runDir, checkout, [], console.log);
     this.stack = new PulumiStack({ runDir, kubeconfig: kubeconfigPath(), config, log: console.log });
     this.stack.useProgram(unpackRelease(commit, join(runDir, "released")));

@@ -73,10 +73,10 @@ function withoutReleasePlace({ helmRelease, ...settings }: Settings): Settings {
 function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: Detected): Partial<Settings> {
   const passedSteps = STAGES.map((stage) => `passed-${stage}` as const);
   const planned = settingsOfPlan(entries.findLast(isEntryOf(passedSteps, "done")));
-  const path =
+  const method =
     MIGRATION_METHODS[methodOfSteps(entries) ?? planned.method ?? (raftConfig ? "none" : "migrate")];
   // The Raft config that the cutover has written is newer than the plan of stage backup.
-  const written = path.fromFileStorage ? raftConfig : undefined;
+  const written = method.fromFileStorage ? raftConfig : undefined;
   const valuesOf = (name: string): string[] =>
     [...(written ?? "").matchAll(new RegExp(`^[^#/\\n]*\\b${name}"?\\s*[=:]\\s*"?([^"\\s,]+)`, "gm"))].map(
       ([, value = ""]) => value,
@@ -90,8 +90,8 @@ function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: D
   const lastFollower = Math.max(...entries.map(({ step }) => Number(/^follower-(\d)$/.exec(step)?.[1] ?? 0)));
   return validSettings({
     delivery: planned.delivery,
-    carry: path.fromSnapshotFile ? "restore" : path.name,
-    snapshot: path.usesSnapshot ? { from: path.fromSnapshotFile ? "file" : "source" } : undefined,
+    carry: method.fromSnapshotFile ? "restore" : method.name,
+    snapshot: method.usesSnapshot ? { from: method.fromSnapshotFile ? "file" : "source" } : undefined,
     // A run that adds nodes may have ended after any follower, and the number of nodes is always odd.
     replicas: lastFollower >= (nodes ?? 3) ? lastFollower + 1 + (lastFollower % 2) : nodes,
     performanceMultiplier:

@@ -101,10 +101,10 @@ async function restore(ctx: StepContext, command: CommandContext, facts: StatusF
 
 /** Starts the voters that the Helm values do not count yet, and replaces a pod that has started with the old values. */
 async function startServers(ctx: StepContext, command: CommandContext): Promise<void> {
-  const { namespace, release, path, podTimeoutSeconds } = ctx.input;
+  const { namespace, release, path: method, podTimeoutSeconds } = ctx.input;
   const facts = await until<StatusFacts>("the StatefulSet for Raft", podTimeoutSeconds, async () => {
     const seen = await command.readFacts();
-    const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !path.fromFileStorage;
+    const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !method.fromFileStorage;
     return isApplied ? { value: seen } : { seen: "its pod template has no Raft node ID" };
   });
   const voters = knownVoters(facts, command.config);

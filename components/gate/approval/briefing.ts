@@ -63,7 +63,7 @@ function dueStages(state: ClusterState, config: MigrationConfig): Stage[] {
 
 /** Returns true if the run begins the outage of the cutover. */
 export function stopsServer(state: ClusterState, config: MigrationConfig): boolean {
-  return dueStages(state, config).includes("cutover") && !state.path.keepsStore && !hasStopped(state);
+  return dueStages(state, config).includes("cutover") && !state.method.keepsStore && !hasStopped(state);
 }
 
 /** Returns true if the run begins the outage of a rollback to file storage. */
@@ -227,7 +227,7 @@ function describeIssuer({ affectedMounts }: ClusterState): string | undefined {
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
 function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {
   if (!deliveryInfo(config).userAppliesValues) return applicationRow(due, state);
-  const switchesToRaft = due.includes("cutover") && state.path.fromFileStorage;
+  const switchesToRaft = due.includes("cutover") && state.method.fromFileStorage;
   const lacksRaft = switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft";
   const lacksNodes =
     due.includes("replicas") && valueOr(state.statefulSet, undefined)?.replicas !== config.replicas;
@@ -285,8 +285,8 @@ export function briefingRow(name: string, text: string | undefined): string[] {
  * days old.
  */
 function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
-  const { journal, path, roundTripMs } = state;
-  const store = path.fromFileStorage ? measuredStore(valueOr(journal, [])) : undefined;
+  const { journal, method, roundTripMs } = state;
+  const store = method.fromFileStorage ? measuredStore(valueOr(journal, [])) : undefined;
   if (store === undefined) return "from when the server stops until the data is on Raft";
   const task = unsealMethodIn(state, config) === "secret" ? "unseal" : "watch";
   const distance = distanceSeconds(roundTripMs, whyMachineIsNeeded(state) === undefined ? task : "run-job");
@@ -295,7 +295,7 @@ function estimatedOutage(state: ClusterState, config: MigrationConfig): string {
 
 /** Names what can add to the outage, and is not part of the estimate. */
 function uncountedDelays(state: ClusterState): string | undefined {
-  const runsJob = state.path.fromFileStorage && whyMachineIsNeeded(state) !== undefined;
+  const runsJob = state.method.fromFileStorage && whyMachineIsNeeded(state) !== undefined;
   const delays = [
     ...[describeVolumeMove(state) ?? []].flat(),
     ...(runsJob ? ["a Job has to start, and the kubelet may change the owner of every file"] : []),
@@ -305,7 +305,7 @@ function uncountedDelays(state: ClusterState): string | undefined {
 
 /** Returns why this machine has to drive the steps of the outage, or undefined if the server's pod copies the data. */
 function whyMachineIsNeeded(state: ClusterState): string | undefined {
-  return !state.path.fromFileStorage
+  return !state.method.fromFileStorage
     ? "it runs each step of this migration method"
     : state.admission.known
       ? state.admission.value.find(({ use }) => use === "copy")?.words
@@ -326,7 +326,7 @@ function describeConnection(state: ClusterState, config: MigrationConfig): strin
 
 function describeAction(stage: Stage, state: ClusterState, config: MigrationConfig): string {
   const { release, replicas, git, backup } = config;
-  const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = state.path;
+  const { fromFileStorage, keepsStore, makesNewKeys, fromSnapshotFile } = state.method;
   const data = fromFileStorage
     ? "copies all its data to Raft"
     : makesNewKeys
@@ -360,7 +360,7 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
 
 function describeOutage(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string {
   const people = describeKeyHolderNeed(state, config, ", then until it is unsealed by ");
-  if (due.includes("cutover") && !state.path.keepsStore && !servesOnRaft(state)) {
+  if (due.includes("cutover") && !state.method.keepsStore && !servesOnRaft(state)) {
     if (hasStopped(state)) return "the outage has already begun, and this run ends it";
     const restart = due.includes("verify") && config.replicas === 1;
     return `${estimatedOutage(state, config)}${people}${restart ? "; and again while stage verify restarts the only node" : ""}`;
@@ -415,10 +415,10 @@ function describeUnsealRounds(
   return `${amount(count(due), "unseal round")} in this run${total}${each}`;
 }
 
-function describeRollback({ path }: ClusterState, { stage }: MigrationConfig): string {
+function describeRollback({ method }: ClusterState, { stage }: MigrationConfig): string {
   if (reaches(stage, "land")) return "NOT POSSIBLE from stage land on: new writes exist only on Raft";
   if (!reaches(stage, "cutover")) return "not needed: the server keeps running unchanged";
-  return path.fromFileStorage
+  return method.fromFileStorage
     ? "possible until stage land, and keeps every write"
     : `see "Rolling back" in ${docsPath("data-paths.md")}`;
 }

@@ -48,7 +48,7 @@ function oneNode(failed: readonly Row[], { config, state }: Gate): Decision | un
   const passesAlone = ({ check }: Row): boolean =>
     check.followersOnly === true || check.judge(state, { ...config, replicas: 1 }).verdict === "pass";
   // A server that is on Raft already gains nothing from a run that adds no node.
-  if (rows[0] === undefined || !rows.every(passesAlone) || isDataMigrated(state) || state.path.keepsStore)
+  if (rows[0] === undefined || !rows.every(passesAlone) || isDataMigrated(state) || state.method.keepsStore)
     return undefined;
   return {
     id: "one-node",
@@ -78,7 +78,7 @@ function noRehearsal(failed: readonly Row[], { config, state }: Gate): Decision 
   const check = "rehearsal-evidence";
   const row = failed.find((one) => one.check.id === check);
   if (row === undefined || config.rehearsal.throwAway) return undefined;
-  const hasTrial = state.path.fromFileStorage && !isDataMigrated(state);
+  const hasTrial = state.method.fromFileStorage && !isDataMigrated(state);
   const risk = hasTrial
     ? "Without a rehearsal, the migration is tried on a copy of your data, but its other steps first run on your real server."
     : "Without a rehearsal, the remaining steps first run on your real server.";

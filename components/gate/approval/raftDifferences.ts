@@ -24,14 +24,14 @@ export function differencesAhead(
   state: ClusterState,
   config: MigrationConfig,
 ): Observed<readonly Difference[]> {
-  const { affectedMounts, journal, serverConfig, release, path } = state;
+  const { affectedMounts, journal, serverConfig, release, method } = state;
   if (config.rollback || hasLeftOldStore(state)) return known([]);
   const affected = valueOr(affectedMounts, undefined) ?? recordedMounts(valueOr(journal, []));
   if (affected === undefined) return affectedMounts.known ? known([]) : affectedMounts;
   const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
-  const writesConfig = path.fromFileStorage || valueOr(release, undefined)?.mode !== "raft";
+  const writesConfig = method.fromFileStorage || valueOr(release, undefined)?.mode !== "raft";
   const isAdded = cache === "not-set" && writesConfig && !config.keepCache;
-  return known(listDifferences(affected, isAdded ? "added" : cache, path.fromFileStorage));
+  return known(listDifferences(affected, isAdded ? "added" : cache, method.fromFileStorage));
 }
 
 export function differenceLines(differences: Observed<readonly Difference[]>, columns = COLUMNS): string[] {

@@ -5,7 +5,7 @@ import { argoChecks } from "../deliveries/argocd/argoChecks";
 import { backupChecks } from "./backup/backupChecks";
 import { baseChecks } from "./cluster/baseChecks";
 import { budgetChecks } from "./raft/budgetChecks";
-import { carryChecks } from "./server/carryChecks";
+import { methodChecks } from "./server/methodChecks";
 import type { Check } from "./check";
 import { clientChecks } from "./raft/clientChecks";
 import { configChecks } from "./server/configChecks";
@@ -47,7 +47,7 @@ export const checks: readonly Check[] = [
   ...baseChecks,
   ...targetChecks,
   ...sourceChecks,
-  ...carryChecks,
+  ...methodChecks,
   ...versionChecks,
   ...configChecks,
   ...keyChecks,

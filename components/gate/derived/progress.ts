@@ -16,12 +16,12 @@ export function server0(state: Pick<ClusterState, "servers">): NodeStatus | unde
 }
 
 /** The `status` command reads neither the release nor anything that needs a token. */
-type PhaseSources = Pick<ClusterState, "journal" | "path" | "statefulSet" | "pods" | "servers"> &
+type PhaseSources = Pick<ClusterState, "journal" | "method" | "statefulSet" | "pods" | "servers"> &
   Partial<Pick<ClusterState, "release" | "token" | "replicas">>;
 
 export function phaseIn(state: PhaseSources): Phase {
   return phaseOf(valueOr(state.journal, []), {
-    path: state.path,
+    method: state.method,
     replicas: state.replicas,
     firstPod: pod0(state),
     stores: Object.values(state.servers).flatMap((one) => (one.known ? one.value.seal : [])),
@@ -88,7 +88,7 @@ export function selectsRaft({ release, renderedStorage }: ClusterState): boolean
 
 /** Returns true if the cutover's values for Raft are applied, and the old server still runs on file storage. */
 export function hasValuesAheadOfStop(state: ClusterState): boolean {
-  const isApplied = state.path.fromFileStorage && selectsRaft(state);
+  const isApplied = state.method.fromFileStorage && selectsRaft(state);
   return isApplied && phaseIn(state).name === "switching" && isPausedBeforeStop(state);
 }
 
@@ -141,9 +141,9 @@ export function endsOutage(
  * Returns true once a migration that starts with an empty store (reseed) has initialised the new store and
  * written the new keys to the key Secret.
  */
-export function hasNewKeys({ path, journal }: ClusterState): boolean {
+export function hasNewKeys({ method, journal }: ClusterState): boolean {
   const made = valueOr(journal, []).some(isEntryOf("init", "done"));
-  return path.makesNewKeys && made;
+  return method.makesNewKeys && made;
 }
 
 /**

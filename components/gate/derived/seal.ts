@@ -64,7 +64,7 @@ export function describeSeal(state: ClusterState, config: Settings): string[] {
   const seal = sealOf(state);
   const unsealMethod = unsealMethodIn(state, config);
   if (unsealMethod === "itself") {
-    const proof = state.path.fromFileStorage
+    const proof = state.method.fromFileStorage
       ? `Stage backup tests this: a copy of the store has to unseal itself twice, in a pod with the same settings as the server's pods (label app=${TRIAL}). `
       : "";
     return [
@@ -116,6 +116,6 @@ export function nodesToRestart(state: ClusterState, config: Settings): string | 
   return pods.length === config.replicas ? "each node" : pods[0];
 }
 
-function roundSettings({ path }: ClusterState, { release, replicas, backup }: Settings): RoundSettings {
-  return { release, replicas, path, hasSnapshotDrill: backup?.snapshotFile !== undefined };
+function roundSettings({ method }: ClusterState, { release, replicas, backup }: Settings): RoundSettings {
+  return { release, replicas, path: method, hasSnapshotDrill: backup?.snapshotFile !== undefined };
 }

@@ -161,7 +161,7 @@ function needsKeyBeforeRun(facts: StatusFacts): boolean {
   const journal = valueOr(facts.journal, []);
   const { outage } = phaseIn(facts);
   if (outage?.of !== "cutover") return outage !== undefined && currentRollbackMode(journal) === "one-node";
-  const { startsEmpty, fromSnapshotFile } = facts.path;
+  const { startsEmpty, fromSnapshotFile } = facts.method;
   const isOldRaftStore =
     startsEmpty && !fromSnapshotFile && !journal.some(isEntryOf("stop", "done", "found"));
   return isOldRaftStore || server0(facts)?.seal.storageType === "file";

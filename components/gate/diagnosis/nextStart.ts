@@ -97,7 +97,7 @@ function storeOf(facts: StatusFacts): string | undefined {
   const initialised = answers.find((seal) => seal.initialized && !isSecondStore(facts, seal));
   if (initialised !== undefined) return initialised.storageType;
   if (journal.some(isEntryOf("rollback-swap"))) return undefined;
-  if (journal.some(isEntryOf(facts.path.movedBy ?? "carry", "done"))) return "raft";
+  if (journal.some(isEntryOf(facts.method.movedBy ?? "carry", "done"))) return "raft";
   // If a server answers and is empty, its own storage does not have the data, so the storage that the stack's
   // config expects is the best guess. If no server answers, the config alone is not enough, because `init`
   // assumes file storage for every server.
@@ -109,9 +109,9 @@ function storeOf(facts: StatusFacts): string | undefined {
  * Returns the storage type that the stack's config expects, or undefined once a step may have changed the
  * storage.
  */
-function assumedStore({ path, journal }: StatusFacts): string | undefined {
+function assumedStore({ method, journal }: StatusFacts): string | undefined {
   const isUntouched = journal.known && !journal.value.some(isEntryOf(["stop", "rollback-begin"]));
-  return isUntouched && path.sources.length === 1 ? path.sources[0] : undefined;
+  return isUntouched && method.sources.length === 1 ? method.sources[0] : undefined;
 }
 
 /**

@@ -16,7 +16,7 @@ import type { Diagnosis } from "./diagnosis";
  */
 export function whyHealthIsNotNeeded(state: ClusterState, diagnosis: Diagnosis): string | undefined {
   if (cutoverIsUnderWay(state)) return "the cutover is under way";
-  if (state.path.fromSnapshotFile && !isDataMigrated(state))
+  if (state.method.fromSnapshotFile && !isDataMigrated(state))
     return "the data comes from a snapshot file, and not from the old server";
   if (sealIsChanging(state)) return "step seal-migration unseals the servers";
   if (diagnosis.state === "stopped") return "this program has stopped the server";

@@ -61,7 +61,7 @@ export interface ClusterState extends FluxState {
   /** The time at which reading began, by this machine's clock (RFC 3339). */
   readonly takenAt: string;
   /** The migration method that the config selects. */
-  readonly path: MigrationMethod;
+  readonly method: MigrationMethod;
   /** The number of Raft nodes that the config asks for. */
   readonly replicas: number;
   readonly api: Observed<{ readonly version: string }>;
@@ -308,7 +308,7 @@ export async function readClusterState(
   );
   return deepFreeze({
     takenAt,
-    path: migrationMethod(config),
+    method: migrationMethod(config),
     replicas: config.replicas,
     ...values,
     tookMs: Date.now() - started,
@@ -339,7 +339,7 @@ async function resolveWithinTimeout(parts: Pending<Part>, boundMs: number): Prom
   }
 }
 
-type Part = Exclude<keyof ClusterState, "takenAt" | "path" | "replicas" | "tookMs" | "roundTripMs">;
+type Part = Exclude<keyof ClusterState, "takenAt" | "method" | "replicas" | "tookMs" | "roundTripMs">;
 
 /** Parts of the cluster state that are still being read. */
 export type Pending<K extends Part> = { readonly [P in K]: Promise<ClusterState[P]> };

@@ -24,7 +24,7 @@ import { readJournalOf } from "../../run/releaseJournal";
 export type StatusFacts = Pick<
   ClusterState,
   | "takenAt"
-  | "path"
+  | "method"
   | "statefulSet"
   | "pods"
   | "claims"
@@ -110,7 +110,7 @@ export async function readStatusFacts(
   );
   const facts = {
     takenAt,
-    path: migrationMethod(config),
+    method: migrationMethod(config),
     statefulSet: await mapObserved(set, "the StatefulSet", (object) => object && statefulSetView(object)),
     pods: await pods,
     claims: await claims,

@@ -5,7 +5,7 @@ import { clean } from "../../text/text";
 import { docsPath, own, rollback, type Command } from "../../config/commands";
 import { LAST_STAGE_IN_ONE_RUN, reaches, type MigrationConfig, type Stage } from "../../config/configSchema";
 import { requestedRollbackMode, type RollbackMode } from "../../config/rollbackMode";
-import { isRolledBack, pathRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState";
+import { isRolledBack, methodRefusal, rollbackState, currentRollbackMode } from "../../run/rollbackState";
 import type { Diagnosis } from "../diagnosis/diagnosis";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies";
 import { repeatsForMoreNodes } from "../../run/growth";
@@ -151,7 +151,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     };
   // A migration from a snapshot file does not read the old server, so it does not have to wait until that
   // server is healthy.
-  const needsNoSource = facts.path.fromSnapshotFile && !journal.some(isEntryOf("restore", "done"));
+  const needsNoSource = facts.method.fromSnapshotFile && !journal.some(isEntryOf("restore", "done"));
   if (needsRepair(diagnosis))
     return { text: "To restore the Helm values that the server needs:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
@@ -246,12 +246,12 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
       commands: [],
     };
   const advice = (text: string, mode: RollbackMode): Advice => ({ text, commands: [rollback(mode)] });
-  if (pathRefusal(facts.path, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
+  if (methodRefusal(facts.method, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
       ? advice("To roll back to one Raft node and keep every write:", "one-node")
       : { text: `A rollback is only possible by hand: see ${docsPath("rollback.md")}.`, commands: [] };
   }
-  if (facts.path.fromFileStorage)
+  if (facts.method.fromFileStorage)
     return advice("To roll back to file storage and keep every write:", "keep-writes");
   // Once step flip has switched the Helm values to Raft, key holders or a hook can unseal the server without
   // any step noticing, so clients may already have written to Raft.

@@ -10,7 +10,7 @@ import { pauseAll, waitUntilIdle } from "../../release/pause/pausing";
 import {
   landedRefusal,
   otherModeRefusal,
-  pathRefusal,
+  methodRefusal,
   rollbackState,
   currentRollbackMode,
 } from "../../run/rollbackState";
@@ -41,7 +41,7 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
     const { path, way: rollbackMode } = ctx.input;
     const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath = rollbackMode === "one-node" ? undefined : pathRefusal(path, state, source);
+    const otherPath = rollbackMode === "one-node" ? undefined : methodRefusal(path, state, source);
     if (otherPath !== undefined) return { state: "refuse", hazard: "F80", why: otherPath };
     const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };

@@ -97,7 +97,7 @@ describe("the config of the migration methods", () => {
 });
 
 describe("the plan of each migration method", () => {
-  const ids = (path: MethodName) => planSteps(3, MIGRATION_METHODS[path]).map((step) => step.id);
+  const ids = (method: MethodName) => planSteps(3, MIGRATION_METHODS[method]).map((step) => step.id);
 
   it("is what the stages, the plan digest and the journal ask by: stepsOf takes the config's path", async () => {
     const config = configOf({ carry: "restore", snapshot: { file: "/one.snap", from: "file" } });
@@ -146,8 +146,8 @@ describe("the plan of each migration method", () => {
   });
 
   it("has a file for each step", () => {
-    for (const path of METHOD_NAMES)
-      for (const step of planSteps(3, MIGRATION_METHODS[path]))
+    for (const method of METHOD_NAMES)
+      for (const step of planSteps(3, MIGRATION_METHODS[method]))
         assert.ok(findStepFile(step.script), step.script);
   });
 });

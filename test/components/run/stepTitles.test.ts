@@ -5,8 +5,8 @@ import { stepTitle } from "../../../components/run/stepTitles";
 
 describe("the title of a step", () => {
   it("says what each step of each migration method does, and differs from the others of its stage", () => {
-    for (const path of Object.values(MIGRATION_METHODS)) {
-      const steps = planSteps(5, path);
+    for (const method of Object.values(MIGRATION_METHODS)) {
+      const steps = planSteps(5, method);
       for (const { id } of steps) assert.match(stepTitle(id), /^[A-Z][a-z]+ing .{5,30}$/, id);
       assert.equal(new Set(steps.map(({ id, stage }) => stage + stepTitle(id))).size, steps.length);
     }

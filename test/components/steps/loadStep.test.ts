@@ -5,7 +5,7 @@ import { findStep, loadStep } from "../../../components/steps/loadStep";
 
 describe("loading a step by its name", () => {
   it("finds every step of the plan: each file exports its step under the file's name", () => {
-    const records = Object.values(MIGRATION_METHODS).flatMap((path) => planSteps(3, path));
+    const records = Object.values(MIGRATION_METHODS).flatMap((method) => planSteps(3, method));
     const scripts = new Set([...records, passedStep("land")].map(({ script }) => script));
     assert.deepEqual(
       [...scripts].filter((script) => findStep(script) === undefined),

@@ -140,8 +140,8 @@ describe("the evidence of a migration method (F64)", () => {
   it("is of that path's own steps", async () => {
     const fixture = new StepFixture("passed-cutover");
     const journal = new Journal(fixture.kube, "openbao", "tester", PLAN.program);
-    const stepsOf = (path: MethodName) =>
-      planSteps(3, MIGRATION_METHODS[path])
+    const stepsOf = (method: MethodName) =>
+      planSteps(3, MIGRATION_METHODS[method])
         .filter(({ stage, script }) => stage === "cutover" && script !== "passed")
         .map(({ id }) => id);
     for (const id of stepsOf("none")) {

@@ -21,7 +21,7 @@ describe("the rehearsal of stage cleanup (hazard F38)", () => {
       stage: () => Promise.resolve([GOOD, GOOD]),
       outputs: () => Promise.resolve({ evidence: evidence("2026-11-24T10:00:00Z") }),
     } as unknown as PulumiStack;
-    const how = { kill: false, carry: "migrate", cleanup: true, names: namesOf("bao") } as const;
+    const how = { kill: false, method: "migrate", cleanup: true, names: namesOf("bao") } as const;
     const runs = await runStages(stack, new FakeKube(), how, () => undefined);
     assert.deepEqual(asked.slice(-2), [
       ["land", {}],

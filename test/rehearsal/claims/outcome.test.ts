@@ -48,9 +48,9 @@ const WELL: Outcome = {
 function broken(
   outcome: Partial<Outcome>,
   noChange = true,
-  carry?: Parameters<typeof outcomeClaims>[4],
+  method?: Parameters<typeof outcomeClaims>[4],
 ): string[] {
-  return outcomeClaims({ ...WELL, ...outcome }, LOAD, noChange, evidence(AT), carry)
+  return outcomeClaims({ ...WELL, ...outcome }, LOAD, noChange, evidence(AT), method)
     .filter(({ holds }) => !holds)
     .map(({ claim }) => claim);
 }
@@ -209,7 +209,7 @@ describe("what a rehearsal that restores a snapshot at hand is held against", ()
     const result = { stages: [], planned: "", failures, acknowledged: 9, calls: [] };
     const campaign = {
       seed: "1",
-      path: { carry: "restore-file", cleanup: false },
+      path: { method: "restore-file", cleanup: false },
       smallVolumes: false,
     } as const;
     assert.match(summaryOf([{ run: 1, seconds: 5, result }], campaign).join("\n"), /lost: 2, leaked: 0 /);

@@ -197,7 +197,7 @@ describe("a source like production", () => {
       serverConfig,
       config: { carry: "none", snapshot: { file: "a.snap" } },
     });
-    assert.deepEqual([options.carry, options.storage, options.randomIds], ["none", "raft", true]);
+    assert.deepEqual([options.method, options.storage, options.randomIds], ["none", "raft", true]);
     assert.match(config, /storage "raft"[^]*audit "file" "log"/);
   });
 

@@ -15,9 +15,9 @@ import {
 
 describe("the rehearsal's options", () => {
   it("have defaults for a plain run", () => {
-    const { keys, seed, carry, delivery, kill, rollback, context } = parseOptions([]);
+    const { keys, seed, method, delivery, kill, rollback, context } = parseOptions([]);
     assert.deepEqual(
-      [keys, seed, carry, delivery, kill, rollback, context],
+      [keys, seed, method, delivery, kill, rollback, context],
       [1000, "1", "migrate", "flux", false, undefined, undefined],
     );
   });

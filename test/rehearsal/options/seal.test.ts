@@ -74,7 +74,9 @@ describe("the seal of a rehearsed source", () => {
   });
 
   it("is refused with a migration method that cannot have it, and with a hook that has no key to give", () => {
-    for (const { name, startsEmpty } of Object.values(MIGRATION_METHODS).filter((path) => path.startsEmpty)) {
+    for (const { name, startsEmpty } of Object.values(MIGRATION_METHODS).filter(
+      (method) => method.startsEmpty,
+    )) {
       assert.equal(startsEmpty, true);
       assert.throws(
         () => parseOptions(["--carry", name, "--seal", "transit"]),

@@ -23,7 +23,7 @@ describe("a rehearsal from Git to Git that is killed in each stage", () => {
     await runStages(
       stack,
       new StepFixture("stop").kube,
-      { kill: true, rollback: undefined, carry: "migrate" },
+      { kill: true, rollback: undefined, method: "migrate" },
       () => undefined,
       () => Promise.resolve(note("reviewed")),
     );

@@ -51,7 +51,7 @@ function stackThatFails(failing: string, passed: readonly Stage[] = STAGES): Pul
 }
 
 async function failureOf(failing: string, passed?: readonly Stage[]): Promise<StageFailed> {
-  const how = { kill: false, carry: "migrate" } as const;
+  const how = { kill: false, method: "migrate" } as const;
   const moved = runStages(stackThatFails(failing, passed), new FakeKube(), how, () => undefined);
   return await moved.then(
     () => assert.fail("a failed stage was taken for passed"),
@@ -95,7 +95,7 @@ describe("a rehearsal of which a stage fails", () => {
         stage: () => Promise.resolve([GOOD, ++runs === 1 ? moved : GOOD]),
         ...KILLED,
       });
-      const how = { kill, carry: "migrate", until: "network" } as const;
+      const how = { kill, method: "migrate", until: "network" } as const;
       const ended = runStages(stack, new StepFixture("stop").kube, how, () => undefined);
       if (kill) assert.equal((await ended).length, 1);
       else await assert.rejects(ended, /changed since the preview/);
@@ -111,7 +111,7 @@ describe("a rehearsal of which a stage fails", () => {
         isOneAway = true;
         return work().finally(() => (isOneAway = false));
       };
-      const how = { kill: true, carry: "migrate", until: "cutover", keyHolders: { withoutOne } } as const;
+      const how = { kill: true, method: "migrate", until: "cutover", keyHolders: { withoutOne } } as const;
       const said: string[] = [];
       await runStages(stack, new StepFixture("stop").kube, how, (line) => void said.push(line));
       return said.join("\n");
@@ -160,7 +160,7 @@ describe("a rehearsal of reseed", () => {
   /** @returns the exit code and the report's text */
   async function rehearsed(failing: string, claims: () => Promise<Claim[]>) {
     const kube = new FakeKube();
-    const options = { kill: false, carry: "reseed" } as RehearsalOptions;
+    const options = { kill: false, method: "reseed" } as RehearsalOptions;
     const stack = stackThatFails(failing);
     const log = () => undefined;
     const run = { options, kube, stack, facts: { ...FACTS, standIns: [] }, log };

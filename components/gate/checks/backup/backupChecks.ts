@@ -80,7 +80,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) => {
       const expected = "no locked or sealed OpenBao namespace";
       // On file storage, check namespace-seals reports the namespaces that have a seal of their own.
-      const blockingStates = state.path.fromFileStorage ? ["lock"] : ["lock", "sealed"];
+      const blockingStates = state.method.fromFileStorage ? ["lock"] : ["lock", "sealed"];
       return judgeNamespaces(state, expected, ({ by }) => blockingStates.includes(by));
     },
     remedy: (_config, _now, state) => [
@@ -105,7 +105,7 @@ export const backupChecks: readonly Check[] = [
     waivable: false,
     observe: "OpenBao's namespaces: whether one has a seal of its own",
     judge: (state) =>
-      state.path.fromFileStorage
+      state.method.fromFileStorage
         ? judgeNamespaces(state, "no OpenBao namespace with a seal of its own", ({ by }) => by !== "lock")
         : notApplicable("the store is not on file storage"),
     remedy:
@@ -151,7 +151,7 @@ export const backupChecks: readonly Check[] = [
       "the mount types in every OpenBao namespace, if the final snapshot is taken from a temporary copy of the server",
     judge: (state) => {
       const expected = "no mount that changes external systems on its own";
-      if (!state.path.finalSnapshot)
+      if (!state.method.finalSnapshot)
         return notApplicable("this migration method runs no temporary server with all secrets engines");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       return judgeObserved(state.token, expected, ({ actingMounts }) =>
@@ -203,7 +203,7 @@ export const backupChecks: readonly Check[] = [
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
-      if (!state.path.fromFileStorage)
+      if (!state.method.fromFileStorage)
         return notApplicable("the outage is only estimated for a migration that copies file storage");
       return judgeObserved(state.journal, expected, (entries) => {
         const store = measuredStore(entries);
@@ -260,7 +260,7 @@ export const backupChecks: readonly Check[] = [
     observe: "unencrypted Secrets in the Git checkout that have the key Secret's name",
     judge: (state) => {
       const expected = "no copy in Git whose key differs from the Secret in the cluster";
-      if (state.path.makesNewKeys) return notApplicable("this migration method creates new keys");
+      if (state.method.makesNewKeys) return notApplicable("this migration method creates new keys");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       // Check key-copies reports copies that are encrypted or could not be read.
       const copies = valueOr(state.keyCopies, undefined);

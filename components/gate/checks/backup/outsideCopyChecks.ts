@@ -21,7 +21,7 @@ export const outsideCopyChecks: readonly Check[] = [
     observe: "the config key backup.file, the journal, and Velero's Backups",
     judge: (state, { backup }) => {
       const expected = "a file in openbao-migration:backup.file, or a Velero Backup";
-      if (!state.path.fromFileStorage)
+      if (!state.method.fromFileStorage)
         return notApplicable("this migration method makes no copy on the volume");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       const file = backup?.file ?? lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;

@@ -88,7 +88,7 @@ export const admissionChecks: readonly Check[] = [
     waivable: true,
     observe: "dry runs of each Job of the migration method and of its pod",
     judge: (state) =>
-      isStepDone(state, state.path.readyBy)
+      isStepDone(state, state.method.readyBy)
         ? notApplicable("the data has already been migrated")
         : judgeJobDryRuns(state, ["backup-job", "cutover-job"]),
     remedy: JOB_REMEDY,

@@ -24,16 +24,20 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
   const planned = settingsOfPlan(lastDone(entries, "passed-cutover"));
   const { delivery, performanceMultiplier } = stored ?? planned;
   const method = stored?.carry ?? methodOfSteps(entries) ?? planned.method;
-  const path = method && MIGRATION_METHODS[method];
+  const recordedMethod = method && MIGRATION_METHODS[method];
   const tools = valueOr(state.delivery, undefined);
   // If another tool has taken the release over, the check delivery-fits asks for that tool.
   const isReplaced = delivery && tools && deliveryOf({ delivery }).fits(tools, config, true).fits === false;
   // The check carry-unchanged says which methods may follow one that starts with an empty store.
-  const isOtherMethod = path?.startsEmpty === false && path.fromFileStorage !== state.path.fromFileStorage;
+  const isOtherMethod =
+    recordedMethod?.startsEmpty === false && recordedMethod.fromFileStorage !== state.method.fromFileStorage;
   const fixed = [
     ["carry", isOtherMethod ? method : undefined],
     ["delivery", isReplaced === true ? undefined : delivery],
-    ["performanceMultiplier", path?.fromFileStorage && !config.rollback ? performanceMultiplier : undefined],
+    [
+      "performanceMultiplier",
+      recordedMethod?.fromFileStorage && !config.rollback ? performanceMultiplier : undefined,
+    ],
   ] as const;
   return fixed.flatMap(([key, value]) =>
     value === undefined || value === config[key] ? [] : [{ key, recorded: String(value) }],

@@ -26,7 +26,7 @@ export const gitKeyChecks: readonly Check[] = [
     judge: (state) => {
       const expected =
         "the same keys as the Secret in the cluster, encrypted to the recipients in .sops.yaml";
-      const reseed = state.path.makesNewKeys;
+      const reseed = state.method.makesNewKeys;
       if (reseed && hasLeftOldStore(state))
         return notApplicable(
           "the migration creates new keys, and its own steps write them to this file and compare it",
@@ -72,7 +72,7 @@ export const gitKeyChecks: readonly Check[] = [
     judge: (state) => {
       const expected =
         "a clean checkout on a branch, and a sops whose creation rules encrypt a Secret to age recipients";
-      if (!state.path.makesNewKeys) return notApplicable("this migration method does not create new keys");
+      if (!state.method.makesNewKeys) return notApplicable("this migration method does not create new keys");
       // Once the new keys exist, a killed run may have left uncommitted files in the Git checkout. They must
       // not stop the next run.
       if (hasNewKeys(state))

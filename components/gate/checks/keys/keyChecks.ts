@@ -148,7 +148,7 @@ export const keyChecks: readonly Check[] = [
       // The key shares in the Secret can only be counted if each of its keys can be parsed.
       if (shapes.some((shape) => !shape.present || shapeProblem(shape) !== undefined))
         return notApplicable("the key Secret has to be readable first");
-      if (!seal.initialized && state.path.fromSnapshotFile)
+      if (!seal.initialized && state.method.fromSnapshotFile)
         return notApplicable("the snapshot file replaces the server's store");
       if (!seal.initialized) return unread("the first server is not initialised", expected);
       const found = `${seal.type}, ${amount(seal.shares, "share")}, threshold ${seal.threshold}`;
@@ -175,7 +175,7 @@ export const keyChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "the same unseal key that step key-proof tested on this store";
       if (isDataMigrated(state)) return notApplicable("the key has already unsealed the store on Raft");
-      if (!state.path.fromFileStorage)
+      if (!state.method.fromFileStorage)
         return notApplicable(
           "this migration method tests the unseal key against the Raft snapshot, or creates new keys",
         );
@@ -302,11 +302,11 @@ function suggestInitOutputKey(
  * unseal key that this program can read, so it fails. For key holders, the config's validation already
  * rejects that combination.
  */
-function judgeExternalUnseal({ path }: ClusterState, { type, threshold, shares }: SealStatus): Judgement {
+function judgeExternalUnseal({ method }: ClusterState, { type, threshold, shares }: SealStatus): Judgement {
   const expected = "a seal that the migration method supports";
-  return path.startsEmpty
+  return method.startsEmpty
     ? fail(
-        `the servers unseal themselves (${type}), and the migration method ${path.name} needs an unseal key`,
+        `the servers unseal themselves (${type}), and the migration method ${method.name} needs an unseal key`,
         expected,
       )
     : pass(`${type}, ${amount(shares, "share")}, threshold ${threshold}`, expected);
@@ -330,9 +330,9 @@ export const NEW_KEYS = "step init will store the new keys in the key Secret";
  * finished. That step empties the key Secret before it creates the new keys, so an empty Secret must not
  * block the next run (F15).
  */
-export function newKeysAreDue({ path, journal }: ClusterState): boolean {
+export function newKeysAreDue({ method, journal }: ClusterState): boolean {
   const entries = valueOr(journal, []);
-  return path.makesNewKeys && entries.some(isEntryOf("init", "act")) && !lastDone(entries, "init");
+  return method.makesNewKeys && entries.some(isEntryOf("init", "act")) && !lastDone(entries, "init");
 }
 
 /** Returns true if the config names a key file, and that file has no usable key. */

@@ -191,7 +191,7 @@ function whyTokenIsNotNeeded(
     return "the cluster has no leader until stage replicas unseals the other voters";
   // The token is valid in the store that the snapshot file will restore. It cannot be tested on the running
   // store, which may have no quorum, or be newly created and not know that token.
-  if (state.path.fromSnapshotFile && !isDataMigrated(state))
+  if (state.method.fromSnapshotFile && !isDataMigrated(state))
     return "the token cannot be tested yet, because it belongs to the store in the snapshot file, which has not been restored";
   const isCleanedUp = valueOr(state.journal, []).some(isEntryOf("cleanup-file-data", "done"));
   if (cleanup !== undefined && !isCleanedUp) return undefined;
@@ -215,7 +215,7 @@ function findMissingCapabilities(
   state: ClusterState,
   { stage, harden, tokenFile, backup }: MigrationConfig,
 ): string[] {
-  const runsTrial = state.path.fromFileStorage && !isDataMigrated(state);
+  const runsTrial = state.method.fromFileStorage && !isDataMigrated(state);
   // If a token file is configured, the step that creates key shares uses the key Secret's token instead. That
   // token's capabilities were not queried, so they are not checked here.
   const makesShares = stage === "harden" && harden?.shares !== undefined && tokenFile === undefined;

@@ -130,7 +130,7 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     observe: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
-    judge: ({ raftWrites, path }, config) => {
+    judge: ({ raftWrites, method }, config) => {
       const { namespace, release } = config;
       const expected = "every route and Service keeps reaching the server until the cutover stops it";
       return judgeObserved(raftWrites, expected, ({ routes, services }) => {
@@ -140,7 +140,7 @@ export const raftWriteChecks: readonly Check[] = [
           return fail(found, expected, ["Set server.service.standby.enabled to false.", applyValues(config)]);
         }
         // On the other migration methods the values are applied after the stop.
-        if (routes === undefined || !path.fromFileStorage)
+        if (routes === undefined || !method.fromFileStorage)
           return pass("no route changes before the server is stopped", expected);
         return judgeLabel(routes, namespace, expected);
       });

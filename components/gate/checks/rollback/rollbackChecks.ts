@@ -6,7 +6,7 @@ import {
   firstHasEveryWrite,
   landedRefusal,
   otherModeRefusal,
-  pathRefusal,
+  methodRefusal,
   rollbackState,
   type RollbackState,
 } from "../../../run/rollbackState";
@@ -98,7 +98,7 @@ export const rollbackChecks: readonly Check[] = [
           const resumed = release.mode === "raft" && !release.pausedByUs && !progress.underWay;
           // If the migration keeps the server's Raft store, the server is never stopped and its old Helm
           // values are not recorded. A missing record then does not show that the migration is complete.
-          const forgotten = !state.path.keepsStore && isJournalLostAfterLanding(state, release, progress);
+          const forgotten = !state.method.keepsStore && isJournalLostAfterLanding(state, release, progress);
           return hasLanded(state) || resumed || forgotten
             ? fail(landedRefusal(progress, new Date(state.takenAt)), expected)
             : pass("stage land is not complete", expected);
@@ -220,8 +220,12 @@ export const rollbackChecks: readonly Check[] = [
           if (claim.terminating) return fail("the claim is being deleted", expected, CLAIM_IN_DELETION);
           if (claim.phase !== "Bound") return fail(claim.phase || "the claim has no phase", expected);
           const progress = rollbackState(entries);
-          const otherPath = pathRefusal(state.path, progress, server0(state)?.seal.storageType ?? "file");
-          if (otherPath !== undefined)
+          const otherMethod = methodRefusal(
+            state.method,
+            progress,
+            server0(state)?.seal.storageType ?? "file",
+          );
+          if (otherMethod !== undefined)
             return fail(
               "this rollback mode does not fit the migration method that was used",
               "a migration from file storage",
@@ -276,7 +280,7 @@ export const rollbackChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected = "the unseal key that step key-proof tested on the file storage";
       if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
-      if (!state.path.fromFileStorage)
+      if (!state.method.fromFileStorage)
         return notApplicable("step rollback-key tests the old keys before the servers are stopped");
       if (config.unseal === "people") return notApplicable("no stored key is used");
       return judgeObserved(state.keyProof, expected, (proof) => {
@@ -307,7 +311,7 @@ export const rollbackChecks: readonly Check[] = [
     observe: "whether key holders replace the stored key that was tested on the file storage",
     judge: (state, config) => {
       const proof = newestProof(valueOr(state.journal, []))?.observed;
-      if (config.unseal !== "people" || !state.path.fromFileStorage || proof?.fingerprint === undefined)
+      if (config.unseal !== "people" || !state.method.fromFileStorage || proof?.fingerprint === undefined)
         return notApplicable("key holders do not replace a stored key");
       const serves = activePod(state.servers) !== undefined;
       if (!serves || !isDataMigrated(state)) return notApplicable("no server is active on Raft");
@@ -351,7 +355,7 @@ export const rollbackChecks: readonly Check[] = [
       const entries = state === undefined ? [] : valueOr(state.journal, []);
       const canKeep =
         config.carry === "migrate" &&
-        !rollbackState(entries).otherPath &&
+        !rollbackState(entries).usedOtherMethod &&
         otherModeRefusal(entries, "keep-writes") === undefined;
       return [
         "If you accept that loss, there is nothing to do. Raft's files stay on the volumes, in the folder rolled-back.",

@@ -60,7 +60,7 @@ export function leftoversRemedy(state: ClusterState, claims: readonly string[]):
     return ["Finish or cancel the rollback first, as its own finding describes."];
   const afterOneNode = isDataMigrated(state) && entries.some(isEntryOf(ONE_NODE_END));
   const isBackOnFileStorage =
-    state.path.fromFileStorage && !isDataMigrated(state) && !entries.some(isEntryOf("pause"));
+    state.method.fromFileStorage && !isDataMigrated(state) && !entries.some(isEntryOf("pause"));
   return [
     ...(afterOneNode || isBackOnFileStorage
       ? [
@@ -97,13 +97,13 @@ export function startRaft(state: ClusterState, config: MigrationConfig): RemedyP
 }
 
 /** Returns true if the data was migrated to Raft, or a pod may have copied it unwatched, and no rollback can have moved Raft's files since then. */
-function raftHasStore({ journal, path }: ClusterState): boolean {
+function raftHasStore({ journal, method }: ClusterState): boolean {
   const entries = valueOr(journal, []);
   const hasArrived =
-    path.keepsStore ||
+    method.keepsStore ||
     phaseOf(entries).copiesInPod ||
     entries.some(isEntryOf("roll")) ||
-    entries.some(isEntryOf(path.readyBy, "done"));
+    entries.some(isEntryOf(method.readyBy, "done"));
   const swaps = entries.filter(isEntryOf("rollback-swap"));
   return hasArrived && (swaps.length === 0 || rollbackState(entries).cancellable !== "never");
 }

@@ -90,7 +90,7 @@ export const sourceChecks: readonly Check[] = [
     observe: "storage_type of the first server",
     judge: (state, config) => {
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
-      const { fromFileStorage, sources, oneNode } = state.path;
+      const { fromFileStorage, sources, oneNode } = state.method;
       if (!fromFileStorage && isDataMigrated(state))
         return notApplicable("the data has already been migrated");
       const expected = `storage ${sources.join(" or ")} for the migration method "${config.carry}"${oneNode ? ", with one replica and one Raft node" : ""}`;
@@ -181,8 +181,8 @@ export const sourceChecks: readonly Check[] = [
       "the release's server mode and whether it is paused, the storage type, and whether the journal records the start of a cutover (step pause)",
     judge: (state, { stage }) => {
       const expected = "a journal that records the migration";
-      const { path, release, journal } = state;
-      if (!path.fromFileStorage || !isDataMigrated(state) || !reaches(stage, "cutover"))
+      const { method, release, journal } = state;
+      if (!method.fromFileStorage || !isDataMigrated(state) || !reaches(stage, "cutover"))
         return notApplicable(
           "no migration from file storage has been completed, so the journal need not record one",
         );
@@ -306,7 +306,7 @@ export const sourceChecks: readonly Check[] = [
     judge: (state, config) => {
       if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
       if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");
-      if (cutoverIsUnderWay(state) && !state.path.keepsStore)
+      if (cutoverIsUnderWay(state) && !state.method.keepsStore)
         return notApplicable("step unseal-0 has not unsealed the server yet");
       if (standbysAreRestarting(state) && unsealMethodIn(state, config) !== "people")
         return notApplicable("step failover-drill was restarting the standbys, and unseals them");

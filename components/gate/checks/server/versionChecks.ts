@@ -32,7 +32,7 @@ export const versionChecks: readonly Check[] = [
     observe: "the standalone server config in the Helm values, converted to a Raft config in memory",
     judge: (state) => {
       const expected = "a server config that can be converted to a Raft config";
-      const isConverted = state.path.fromFileStorage
+      const isConverted = state.method.fromFileStorage
         ? cutoverIsUnderWay(state) && selectsRaft(state)
         : valueOr(state.release, undefined)?.mode === "raft";
       if (isConverted) return notApplicable("the release is on Raft already");

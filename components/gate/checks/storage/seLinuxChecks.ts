@@ -58,7 +58,7 @@ export const seLinuxChecks: readonly Check[] = [
     severity: "block",
     observe: "seLinuxOptions.level of the server's pod and its template, if its nodes run Bottlerocket",
     judge: (state, config) =>
-      migrationHasBegun(state) || (state.path.fromFileStorage && isDataMigrated(state))
+      migrationHasBegun(state) || (state.method.fromFileStorage && isDataMigrated(state))
         ? notApplicable("the cutover has begun")
         : judgeLevel(state, config, ALWAYS_ENFORCING),
     remedy: (config, now, state) => [

@@ -83,7 +83,7 @@ export const storageChecks: readonly Check[] = [
     observe:
       "spec.shared of the ZFSVolume or LVMVolume behind data-<release>-0, or its StorageClass if that object cannot be read",
     judge: (state, { release }) => {
-      if (!state.path.fromFileStorage || isDataMigrated(state))
+      if (!state.method.fromFileStorage || isDataMigrated(state))
         return notApplicable("no file storage is copied");
       const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${release}-0`);
       const volume = valueOr(state.volumes, []).find(({ name }) => name === claim?.volume)?.openEbs;
@@ -352,12 +352,12 @@ export const storageChecks: readonly Check[] = [
     waivable: true,
     observe: "the kubelet's usage statistics for the claim data-<release>-0",
     judge: (state, { release }) => {
-      const copies = state.path.fromFileStorage;
+      const copies = state.method.fromFileStorage;
       const expected = copies
         ? `free space for the backup copy, the Raft store and its log: ${COPY_FACTOR} times the used space`
         : "free space for a new Raft store next to the old one: as much as is used now, plus Raft's log";
       if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
-      if (state.path.keepsStore) return notApplicable("this migration method does not copy the store");
+      if (state.method.keepsStore) return notApplicable("this migration method does not copy the store");
       if (!copies && valueOr(state.release, undefined)?.mode !== "raft")
         return notApplicable("no old Raft store is kept next to the new one");
       // The kubelet counts a complete or partial backup copy as used space. Only step file-copy can tell that

@@ -45,7 +45,7 @@ export const storeChecks: readonly Check[] = [
       // With the migration method "none", which keeps the existing Raft store, no Job reads the store, so it
       // may stay in a subfolder. But Raft does not create that folder on a follower's empty volume, so there
       // must be no followers, or something must create it.
-      const mayStay = state.path.keepsStore && (replicas === 1 || place.isPrepared);
+      const mayStay = state.method.keepsStore && (replicas === 1 || place.isPrepared);
       if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
         if (!place.hasMover) return pass(path, expected);
         const remedy = [
@@ -183,7 +183,7 @@ function isStandalone({ release, services }: ClusterState, config: MigrationConf
 }
 
 function willStopServer(state: ClusterState): boolean {
-  return !state.path.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
+  return !state.method.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
 }
 
 /** Describes the file system backup and the hooks of the newest Velero Backup, which need no annotation. */

@@ -208,7 +208,7 @@ export function haSteps(
       ? [["Add this at its end:", { snippet: ['service_registration "kubernetes" {}'] }] as const]
       : []),
     [applyValues(config), ...restartServer(config, state)],
-    ...(state.path.fromFileStorage
+    ...(state.method.fromFileStorage
       ? [
           [
             "Set the migration method for a store that is on Raft already:",

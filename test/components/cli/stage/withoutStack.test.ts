@@ -18,9 +18,9 @@ function stepsAfter(rows: readonly Row[], settings: Record<string, string> = {})
 
 const STOPPED: Row[] = [["stop", "done"]];
 const ON_RAFT: Row[] = [...STOPPED, ["unseal-0", "done"]];
-const rollingBack = (way?: string): Row[] => [
+const rollingBack = (rollbackMode?: string): Row[] => [
   ...ON_RAFT,
-  ["rollback-begin", "act", { way }],
+  ["rollback-begin", "act", { way: rollbackMode }],
   ["rollback-stop", "done"],
 ];
 

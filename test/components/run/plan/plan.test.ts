@@ -15,8 +15,8 @@ describe("the plan of steps", () => {
   });
 
   it("names the steps that step stop repeats, and those that its process goes on with", () => {
-    const around = Object.values(MIGRATION_METHODS).map((path) =>
-      [preStopSteps(path), outageSteps(path)].map((steps) => steps.map(({ id }) => id).join(" ")),
+    const around = Object.values(MIGRATION_METHODS).map((method) =>
+      [preStopSteps(method), outageSteps(method)].map((steps) => steps.map(({ id }) => id).join(" ")),
     );
     assert.deepEqual(Object.keys(MIGRATION_METHODS), [
       "migrate",

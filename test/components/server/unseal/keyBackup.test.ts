@@ -14,8 +14,8 @@ describe("the only keys of the old store, while an init that nobody paused may w
   let empty: EmptyStoreFixture;
 
   /** Step set-aside has run on a stopped server, which is started again on the empty volume. */
-  async function aside(path: "restore" | "reseed"): Promise<string> {
-    empty = await new EmptyStoreFixture(path).ready();
+  async function aside(method: "restore" | "reseed"): Promise<string> {
+    empty = await new EmptyStoreFixture(method).ready();
     empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     empty.stopped();
     await empty.snapshotted();
@@ -42,9 +42,9 @@ describe("the only keys of the old store, while an init that nobody paused may w
     assert.equal(empty.server.inits, 0);
   }
 
-  for (const path of ["restore", "reseed"] as const)
-    it(`lie in an immutable Secret before the old store is set aside (${path})`, async () => {
-      const copy = await aside(path);
+  for (const method of ["restore", "reseed"] as const)
+    it(`lie in an immutable Secret before the old store is set aside (${method})`, async () => {
+      const copy = await aside(method);
       assert.equal(empty.stored("unseal-key", copy), empty.stored("unseal-key"));
       assert.equal(empty.kube.peek<{ immutable: boolean }>(`${SECRETS}/${copy}`)?.immutable, true);
       const made = empty.kube.writes
@@ -72,11 +72,14 @@ describe("the only keys of the old store, while an init that nobody paused may w
     assert.equal(empty.stored("unseal-key", second), "rekeyed");
   });
 
-  for (const path of ["restore", "reseed"] as const)
-    it(`are put back by a command that writes over others, which are copied first (F26, ${path})`, async () => {
-      const copy = await aside(path);
+  for (const method of ["restore", "reseed"] as const)
+    it(`are put back by a command that writes over others, which are copied first (F26, ${method})`, async () => {
+      const copy = await aside(method);
       writtenOver();
-      const why = await (path === "reseed" ? backUpKeys(empty.context) : run(restore)).then(String, printed);
+      const why = await (method === "reseed" ? backUpKeys(empty.context) : run(restore)).then(
+        String,
+        printed,
+      );
       const besides = / copied to (?:Secret )?"(openbao-unseal-kept-[0-9a-f]+)"/.exec(why)?.[1];
       assert.ok(besides !== undefined, why);
       assert.equal(empty.stored("unseal-key", besides), "theirs");

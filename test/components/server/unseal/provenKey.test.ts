@@ -57,18 +57,18 @@ describe("a key that was changed after its proof (hazard F26)", () => {
     await assert.rejects(fixture.run(follower), /\[F26\]/);
   });
 
-  for (const [path, step] of [
+  for (const [method, step] of [
     ["migrate", "key-proof"],
     ["none", "snapshot"],
   ] as const)
-    it(`starts no follower, whose own hook would give it (carry: ${path})`, async () => {
+    it(`starts no follower, whose own hook would give it (carry: ${method})`, async () => {
       const fixture = pausedOnRaft("follower-1");
       fixture.servers["openbao-0"]!.peers = [];
       await fixture.done("inventory-cutover");
       await fixture.done(step, { store: "store", fingerprint: keyFingerprint(other, "store"), nodeId: "a" });
       const { context } = fixture;
       await assert.rejects(
-        runPhases(follower, { ...context, input: { ...context.input, path: MIGRATION_METHODS[path] } }),
+        runPhases(follower, { ...context, input: { ...context.input, path: MIGRATION_METHODS[method] } }),
         prints(/\[F26\]\n[^]*If the store was rekeyed since then, .*\n.*then unseal it:\n.* --replicas=2$/),
       );
       assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));

@@ -44,17 +44,17 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     made.commitAll();
   }
 
-  function context(path: MethodName = "reseed"): StepContext {
+  function context(method: MethodName = "reseed"): StepContext {
     const { checkout, branch, helmRelease, replicasVariable } = made.plan;
     const git = { checkout, branch, helmRelease, replicasVariable, push, keySecret: FILE };
-    return empty.on(path, { git });
+    return empty.on(method, { git });
   }
-  const run = (path?: MethodName) => runPhases(gitKeys, context(path));
+  const run = (method?: MethodName) => runPhases(gitKeys, context(method));
   const live = (data: object) => empty.kube.put(KEY_SECRET, { data });
 
-  async function refuses(words: RegExp, path?: MethodName): Promise<void> {
+  async function refuses(words: RegExp, method?: MethodName): Promise<void> {
     const head = made.git("for-each-ref", "--format=%(refname) %(objectname)");
-    const error = await rejection(run(path));
+    const error = await rejection(run(method));
     assert.equal(error instanceof Refused, true, String(error));
     assert.match(String(error), words);
     for (const secret of [NEW_KEY, NEW_TOKEN]) assert.equal(String(error).includes(secret), false);

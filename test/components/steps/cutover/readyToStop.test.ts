@@ -21,7 +21,7 @@ describe("what a restore needs is looked at while the old server serves", () => 
   let jobVolumes: (string | undefined)[] = [];
 
   interface Case {
-    readonly path?: "restore" | "restore-file" | "reseed";
+    readonly method?: "restore" | "restore-file" | "reseed";
     readonly file?: string;
     readonly seconds?: number;
     readonly listener?: string;
@@ -34,7 +34,7 @@ describe("what a restore needs is looked at while the old server serves", () => 
   /** Runs the stop. @returns why not, and whether the server was stopped */
   async function stopping(one: Case): Promise<{ why: string; stopped: boolean }> {
     jobVolumes = [];
-    const { path = "restore", file = join(folder, "source.snap"), seconds = 1, tools = 0 } = one;
+    const { method = "restore", file = join(folder, "source.snap"), seconds = 1, tools = 0 } = one;
     const bytes = packed(snapshotParts());
     writeFileSync(join(folder, "source.snap"), bytes);
     const fixture = jobsEnd(new StepFixture("stop"), tools, { tool: "find" })
@@ -56,18 +56,18 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
       const { volumes = [] } = (body as V1Job).spec?.template.spec ?? {};
       jobVolumes.push(...volumes.map((volume) => volume.persistentVolumeClaim?.claimName));
     });
-    const snapshot = { file, from: path === "restore" ? "source" : "file", maxAgeHours: 24 } as const;
+    const snapshot = { file, from: method === "restore" ? "source" : "file", maxAgeHours: 24 } as const;
     const keys = () => Promise.resolve(concealedKeys({ ...KEYS, unsealKey: one.key ?? KEYS.unsealKey }));
-    const why = await stop.act({ ...fixture.on(path, { snapshot }), keys }).then(() => "", printed);
+    const why = await stop.act({ ...fixture.on(method, { snapshot }), keys }).then(() => "", printed);
     return { why, stopped };
   }
 
-  for (const path of ["restore", "restore-file", "reseed"] as const)
-    it(`and where all of it is there the server is stopped (carry: ${path})`, async () =>
-      assert.deepEqual(await stopping({ path }), { why: "", stopped: true }));
+  for (const method of ["restore", "restore-file", "reseed"] as const)
+    it(`and where all of it is there the server is stopped (carry: ${method})`, async () =>
+      assert.deepEqual(await stopping({ method }), { why: "", stopped: true }));
 
   it("and no Job asks for its volume, which it may have to itself (ReadWriteOncePod, F37)", async () => {
-    await stopping({ path: "reseed" });
+    await stopping({ method: "reseed" });
     assert.deepEqual(new Set(jobVolumes), new Set([undefined]));
   });
 
@@ -79,7 +79,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     ],
     [
       "the same before a snapshot at hand is restored, which the new key does not open (F26)",
-      { path: "restore-file", key: "0d".repeat(32) },
+      { method: "restore-file", key: "0d".repeat(32) },
       /\[F26\]\n[^]*rekeyed since then, .*\nSet openbao-migration:snapshot\.file to a snapshot that was taken with the new keys/,
     ],
     ["an image without a tool of the Jobs (I18)", { tools: 29 }, /lacks a tool.*find.*\[F82\]$/],
@@ -88,7 +88,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
       { store: "/openbao/data/store" },
       /is in "\/openbao\/data\/store", but must be at the root of the data volume, "\/openbao\/data".*\[I18\]\n[^]*openbao-migration:carry none$/,
     ],
-    ["the same before a reseed (I18)", { tools: 29, path: "reseed" }, /\[F82\]$/],
+    ["the same before a reseed (I18)", { tools: 29, method: "reseed" }, /\[F82\]$/],
     [
       "a folder that takes no snapshot (F65)",
       { file: "/nowhere/source.snap" },
@@ -96,7 +96,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
     ],
     [
       "a snapshot at hand that lies on another machine (F28)",
-      { path: "restore-file", file: "/nowhere/source.snap" },
+      { method: "restore-file", file: "/nowhere/source.snap" },
       /there is no snapshot at "\/nowhere\/source\.snap" on this machine\..*\[F85\]$/,
     ],
     [

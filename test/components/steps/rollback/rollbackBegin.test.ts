@@ -71,11 +71,11 @@ describe("a rollback", () => {
 });
 
 describe("a rollback of another migration method than migrate (F67)", () => {
-  const begins = async (path: MethodName, storage: string | undefined) => {
+  const begins = async (method: MethodName, storage: string | undefined) => {
     const fixture = moved("rollback-begin");
     // What it serves from now is Raft in any case.
     if (storage !== undefined) await fixture.wrote("set-aside", "act", { storage });
-    const seen = await rollbackBegin.observe(fixture.on(path));
+    const seen = await rollbackBegin.observe(fixture.on(method));
     return seen.state === "refuse" ? seen.hazard : seen.state;
   };
 
@@ -85,8 +85,8 @@ describe("a rollback of another migration method than migrate (F67)", () => {
   });
 
   it("is refused where the source was on Raft, or nothing says what it was on", async () => {
-    for (const path of ["none", "restore", "restore-file", "reseed"] as const)
-      for (const storage of ["raft", undefined]) assert.equal(await begins(path, storage), "F80", path);
+    for (const method of ["none", "restore", "restore-file", "reseed"] as const)
+      for (const storage of ["raft", undefined]) assert.equal(await begins(method, storage), "F80", method);
     assert.equal(await begins("none", "file"), "F80");
   });
 

@@ -6,7 +6,7 @@ import { argoHazards } from "./argoHazards";
 import { backupHazards } from "./backupHazards";
 import { baseHazards } from "./baseHazards";
 import { budgetHazards } from "./budgetHazards";
-import { carryHazards } from "./carryHazards";
+import { methodHazards } from "./methodHazards";
 import { clientHazards } from "./clientHazards";
 import { configHazards } from "./configHazards";
 import { deliveryHazards } from "./deliveryHazards";
@@ -43,7 +43,7 @@ import { editHazards } from "./editHazards";
 export const plantedHazards: readonly PlantedHazard[] = [
   ...baseHazards,
   ...sourceHazards,
-  ...carryHazards,
+  ...methodHazards,
   ...versionHazards,
   ...configHazards,
   ...keyHazards,

@@ -135,12 +135,12 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
 });
 
 describe("a store that another program makes after a run has died in front of its init call, and that is sealed (F57)", () => {
-  for (const [path, step] of [
+  for (const [method, step] of [
     ["restore", restore],
     ["reseed", init],
   ] as const)
-    it(`lies aside, whole, when ${path} has made its own`, async () => {
-      const empty = await new EmptyStoreFixture(path).ready();
+    it(`lies aside, whole, when ${method} has made its own`, async () => {
+      const empty = await new EmptyStoreFixture(method).ready();
       empty.killAt("before", "PUT /v1/sys/init");
       await assert.rejects(empty.run(step), /killed here/);
       empty.server.before.length = 0;

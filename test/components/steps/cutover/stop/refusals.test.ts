@@ -53,14 +53,14 @@ describe("the fence (hazards F4, F10)", () => {
 
 describe("the key proof of file storage, on the migration methods that have none (F24)", () => {
   it("is not asked for by stop where a snapshot was proved, or the store gets new keys", async () => {
-    for (const [path, needed] of [
+    for (const [method, needed] of [
       ["restore", ["snapshot", "inventory-cutover"]],
       ["restore-file", ["snapshot"]],
       ["reseed", ["reseed-check"]],
     ] as const) {
       const fixture = pausedOnRaft("stop");
       for (const step of needed) await fixture.done(step, { nodeId: "openbao-0" });
-      assert.equal((await stop.observe(fixture.on(path))).state, "todo", path);
+      assert.equal((await stop.observe(fixture.on(method))).state, "todo", method);
     }
   });
 

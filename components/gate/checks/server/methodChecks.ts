@@ -27,7 +27,7 @@ import { keepRest } from "../shared/valuesRemedy";
 const HOUR_MS = 3_600_000;
 
 /** Checks the preconditions that are specific to a migration method (the config key `carry`). */
-export const carryChecks: readonly Check[] = [
+export const methodChecks: readonly Check[] = [
   // See Kubernetes documentation, Persistent Volumes: access modes.
   {
     id: "data-claim-shared",
@@ -41,7 +41,7 @@ export const carryChecks: readonly Check[] = [
     observe: "access modes of the PersistentVolumeClaim data-<release>-0",
     judge: (state, { release }) => {
       const expected = "a volume that a Job on the server's node can mount while the server is running";
-      if (!state.path.fromFileStorage || isDataMigrated(state))
+      if (!state.method.fromFileStorage || isDataMigrated(state))
         return notApplicable("no file storage is copied");
       return judgeObserved(state.claims, expected, (claims) => {
         const modes = claims.find((one) => one.name === `data-${release}-0`)?.accessModes ?? [];
@@ -60,7 +60,7 @@ export const carryChecks: readonly Check[] = [
     waivable: true,
     observe: "the time at which the snapshot file was taken, as stage backup recorded it in the journal",
     judge: (state, config) => {
-      if (!state.path.fromSnapshotFile)
+      if (!state.method.fromSnapshotFile)
         return notApplicable("this migration method does not restore an existing snapshot file");
       if (isDataMigrated(state)) return notApplicable("the snapshot has already been restored");
       const hours = config.snapshot?.maxAgeHours ?? 24;
@@ -97,7 +97,7 @@ export const carryChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     observe: "whether the config key carry has changed since step set-aside moved the old store",
-    judge: ({ journal, path }) => {
+    judge: ({ journal, method }) => {
       const expected = "the same migration method with which the old store's files were moved away";
       return judgeObserved(journal, expected, (entries) => {
         const attempts = entries.filter(isEntryOf("set-aside"));
@@ -111,12 +111,12 @@ export const carryChecks: readonly Check[] = [
           lastDone(entries, "reseed-check"),
         ];
         const began = fromSource ? "restore" : reseeds ? "reseed" : "restore, with snapshot.from: file";
-        const found = `the config selects the migration method "${path.name}", but the store was set aside by carry: ${began}`;
+        const found = `the config selects the migration method "${method.name}", but the store was set aside by carry: ${began}`;
         // The snapshot with the old server's last writes can only be taken before the old store's files are
         // moved away.
-        const fits = path.startsEmpty && (!path.finalSnapshot || fromSource);
+        const fits = method.startsEmpty && (!method.finalSnapshot || fromSource);
         return fits
-          ? pass(path.name, expected)
+          ? pass(method.name, expected)
           : fail(found, expected, [
               `Set the config back to the migration method that began the migration. To roll back instead, see ${docsPath("data-paths.md#rolling-back")}.`,
               setConfig(
@@ -141,7 +141,7 @@ export const carryChecks: readonly Check[] = [
     observe: "the names of the CronJobs and Jobs in the namespace",
     judge: (state, { reseed }) => {
       const expected = "each CronJob and Job that the config key reseed.jobs names to fill the new store";
-      if (!state.path.makesNewKeys || isDataMigrated(state))
+      if (!state.method.makesNewKeys || isDataMigrated(state))
         return notApplicable("no new, empty store has to be filled by your Jobs");
       return judgeObserved(state.cronJobs, expected, (cronJobs) =>
         judgeObserved(state.jobs, expected, (jobs) => {
@@ -176,7 +176,7 @@ export const carryChecks: readonly Check[] = [
     observe: "whether the key Secret is immutable",
     judge: (state) => {
       const expected = "a key Secret that is not immutable, so that the new keys can be stored";
-      if (!state.path.makesNewKeys) return notApplicable("this migration method does not create new keys");
+      if (!state.method.makesNewKeys) return notApplicable("this migration method does not create new keys");
       if (hasNewKeys(state)) return notApplicable("the key Secret already contains the new keys");
       return judgeObserved(state.keySecret, expected, ({ immutable }) =>
         immutable ? fail("the key Secret is immutable", expected) : pass("not immutable", expected),
@@ -198,7 +198,7 @@ export const carryChecks: readonly Check[] = [
     observe: `whether the journal records that the old store was moved away (step set-aside), if the ConfigMap ${CLAIM_NAME} records that a new store was initialised`,
     judge: (state) => {
       const expected = `no ConfigMap ${CLAIM_NAME}, or a journal that records the migration which created it`;
-      if (!state.path.startsEmpty)
+      if (!state.method.startsEmpty)
         return notApplicable("this migration method does not initialise a new store");
       return judgeObserved(state.initClaim, expected, (claimState) =>
         judgeObserved(state.journal, expected, (entries) => {
@@ -230,10 +230,10 @@ export const carryChecks: readonly Check[] = [
     followersOnly: true,
     observe: "retry_join in the rendered server config, if the server is already on Raft",
     judge: (state, config) => {
-      const { path, release, serverConfig } = state;
+      const { method, release, serverConfig } = state;
       const first = `${config.release}-0`;
       const expected = `retry_join with leader_api_addr of ${first}.${config.release}-internal, or ${AUTO_JOIN}`;
-      if (path.fromFileStorage) return notApplicable("this program writes retry_join itself");
+      if (method.fromFileStorage) return notApplicable("this program writes retry_join itself");
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return judgeExisting(release, "the release", expected, ({ mode }) => {
         if (mode !== "raft") return notApplicable("this program writes retry_join itself");
@@ -274,8 +274,8 @@ export const carryChecks: readonly Check[] = [
     judge: (state, { release }) => {
       const pod = `${release}-0`;
       const expected = `${pod} as the node's id or in its address, and no node_id that all pods share`;
-      const { path, serverConfig, statefulSet, token } = state;
-      if (path.fromFileStorage || path.fromSnapshotFile)
+      const { method, serverConfig, statefulSet, token } = state;
+      if (method.fromFileStorage || method.fromSnapshotFile)
         return notApplicable("this migration method does not start from a running Raft server");
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return withServer(state, expected, ({ storageType }) => {
@@ -286,7 +286,7 @@ export const carryChecks: readonly Check[] = [
             const shared = id !== "HOSTNAME" && valueOr(statefulSet, undefined)?.setsNodeId !== true;
             // The migration methods restore and reseed create a new store, which gets its address from the chart.
             // The old node's address only matters if the store is kept.
-            const hasUnknownAddress = path.keepsStore && peerOf(list, pod) === undefined;
+            const hasUnknownAddress = method.keepsStore && peerOf(list, pod) === undefined;
             return failIfAny(
               [
                 ...(hasUnknownAddress

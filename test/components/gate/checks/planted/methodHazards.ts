@@ -20,7 +20,7 @@ import {
 } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
 
-export const carryHazards: readonly PlantedHazard[] = [
+export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "data-claim-shared",
     title: "a data volume that no Job can mount beside the server (F37)",

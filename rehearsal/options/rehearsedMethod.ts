@@ -8,7 +8,7 @@ import {
 export type SourceStorageKind = "file" | "raft";
 
 /** A migration method, with the additional properties that only the rehearsal needs. */
-export interface RehearsedPath extends MigrationMethod {
+export interface RehearsedMethod extends MigrationMethod {
   /** Describes what the migration starts from, for the report's title. */
   readonly startsFrom: string;
   /** The storage backends that the source server can have. The first is the default. */
@@ -20,7 +20,7 @@ export interface RehearsedPath extends MigrationMethod {
   readonly killedIn: { readonly backup: string; readonly cutover: string };
 }
 
-export const REHEARSED_PATHS: Readonly<Record<MethodName, RehearsedPath>> = {
+export const REHEARSED_METHODS: Readonly<Record<MethodName, RehearsedMethod>> = {
   migrate: {
     ...MIGRATION_METHODS.migrate,
     startsFrom: "file storage",
