@@ -173,7 +173,7 @@ function judgeCatchingErrors(check: Check, state: ClusterState, config: Migratio
     return {
       verdict: "unknown",
       found: `the check itself failed (${name}); this is a bug`,
-      expected: check.observe,
+      expected: check.examines,
       unread: "other",
     };
   }

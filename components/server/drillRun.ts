@@ -12,7 +12,7 @@ import { UnexpectedReply } from "../openbao/openBaoStatus";
 import { isolatedSnapshot } from "../openbao/snapshot/isolatedSnapshot";
 import { forceSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import { Refused, type StepContext } from "../run/step";
-import { unsealTestServer } from "./copyServer";
+import { unsealTestServer } from "./testServerPod";
 import { isPodReady } from "./endpoints";
 import { waitForSealStatus } from "./serverWaits";
 import {

@@ -16,7 +16,7 @@ import { OpenBaoUnreachable, type OpenBao } from "../openbao/openBaoClient";
 import { health, sealStatusIfUp, unexpected, unseal } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
 import { until } from "../run/until";
-import { waitForCopyPod, podOfJob } from "./copyServer";
+import { waitForTestServerPod, podOfJob } from "./testServerPod";
 import { AGAIN_ON_DISK } from "./outOfMemory";
 import { INSTALL_SEAL, SEAL_MISSING } from "./podTrouble";
 import { serverConfig } from "./renderedConfig";
@@ -275,7 +275,7 @@ async function waitForRunningCopy(
   loggedLines: ReadonlySet<string>,
   over: AbortSignal,
 ): Promise<RunningCopy> {
-  const pod = await waitForCopyPod(ctx, job.name);
+  const pod = await waitForTestServerPod(ctx, job.name);
   const waitForLogLine = (line: string, seconds: number) =>
     until(`the ${name}'s Job to log "${line}"`, seconds, () => {
       over.throwIfAborted();

@@ -9,7 +9,7 @@ import type { OpenBao } from "../openbao/openBaoClient";
 import type { Mount } from "../openbao/passiveEngines";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
-import { unsealTestServer } from "./copyServer";
+import { unsealTestServer } from "./testServerPod";
 import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./testServer";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";

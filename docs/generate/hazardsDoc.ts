@@ -60,7 +60,7 @@ function stageSection(stage: Check["stage"]): string[] {
     ...stageChecks.flatMap((check) => [
       `### ${check.id}`,
       "",
-      `- Examines: ${toMarkdown(check.observe)}`,
+      `- Examines: ${toMarkdown(check.examines)}`,
       `- If ignored: ${toMarkdown(check.hazard.loss)} (${links("codes.md", check.hazard.ids)})`,
       `- When it fails: ${check.severity === "block" ? "blocks" : "warns"}${check.waivable ? "" : "; cannot be waived"}`,
       ...(check.alsoRollback === true ? ["- Also runs before a rollback"] : []),

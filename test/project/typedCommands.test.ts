@@ -44,7 +44,7 @@ function stringsOf(source: string): string[] {
   const visit = (node: ts.Node): void => {
     if (ts.isVariableDeclaration(node) && node.name.getText() === "USAGE") return;
     // These go only into the generated pages of the manual.
-    if (ts.isPropertyAssignment(node) && ["source", "observe"].includes(node.name.getText())) return;
+    if (ts.isPropertyAssignment(node) && ["source", "examines"].includes(node.name.getText())) return;
     if (ts.isCallExpression(node) && /\.describe$/.test(node.expression.getText())) return;
     if (ts.isStringLiteral(node) || ts.isTemplateLiteralToken(node)) found.push(node.text);
     node.forEachChild(visit);

@@ -80,7 +80,7 @@ export interface Check {
    */
   readonly blocksOtherChecks?: boolean;
   /** A description, for users, of the parts of the cluster's state that the check examines. */
-  readonly observe: string;
+  readonly examines: string;
   /** Returns the check's verdict. It must have no side effects, and must not throw for any state. */
   judge(state: ClusterState, config: MigrationConfig): Judgement;
   /**

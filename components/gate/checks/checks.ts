@@ -29,8 +29,8 @@ import { rollbackChecks } from "./rollback/rollbackChecks";
 import { seLinuxChecks } from "./storage/seLinuxChecks";
 import { shareChecks } from "./keys/shareChecks";
 import { sourceChecks } from "./server/sourceChecks";
-import { storageChecks } from "./storage/storageChecks";
-import { storeChecks } from "./storage/storeChecks";
+import { volumeChecks } from "./storage/volumeChecks";
+import { storeLocationChecks } from "./storage/storeLocationChecks";
 import { successorChecks } from "./server/successorChecks";
 import { targetChecks } from "./cluster/targetChecks";
 import { tokenChecks } from "./keys/tokenChecks";
@@ -57,8 +57,8 @@ export const checks: readonly Check[] = [
   ...backupChecks,
   ...veleroChecks,
   ...outsideCopyChecks,
-  ...storageChecks,
-  ...storeChecks,
+  ...volumeChecks,
+  ...storeLocationChecks,
   ...seLinuxChecks,
   ...networkChecks,
   ...policyChecks,

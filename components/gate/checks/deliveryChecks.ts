@@ -29,7 +29,7 @@ export const deliveryChecks: readonly Check[] = [
       // A rehearsal with the wrong delivery would not count once the config is corrected.
       "rehearsal-evidence",
     ],
-    observe:
+    examines:
       "the HelmRelease, the labels and annotations of other tools on the StatefulSet, and which tool wrote Helm's record of the release",
     judge: (state, config) => {
       const { who, fits } = deliveryOf(config);
@@ -52,7 +52,7 @@ export const deliveryChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the values of the HelmRelease, and whether the StatefulSet's label helm.sh/chart names the chart that Flux installed",
     judge: (state, { helmRelease }) => {
       const expected =

@@ -39,7 +39,7 @@ export const editChecks: readonly Check[] = [
     alsoRollback: true,
     // The remedy of the first is a sync, which would undo the edits.
     explains: ["application-synced", "version-target", "immutable-fields"],
-    observe:
+    examines:
       "the live objects of the release, compared with what the next apply of the chart would make of them, and the release's post-renderers",
     judge: (state, config) => {
       const expected = "no edit in the cluster that the Helm values lack";

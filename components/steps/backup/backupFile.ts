@@ -21,7 +21,7 @@ import {
   type StepContext,
 } from "../../run/step";
 import { until } from "../../run/until";
-import { podOfJob } from "../../server/copyServer";
+import { podOfJob } from "../../server/testServerPod";
 import { readServerState } from "../../server/serverState";
 import { writeBackupFile, observeBackupFile } from "../localBackupFile";
 import { docsPath } from "../../config/commands";

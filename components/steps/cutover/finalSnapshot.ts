@@ -9,7 +9,7 @@ import type { JournalEntry } from "../../cluster/journal";
 import { loopbackConfig } from "../../openbao/config/loopbackConfig";
 import { auditDevices } from "../../openbao/config/serverConfig";
 import { removePartials, saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import { waitForCopyPod, unsealTestServer } from "../../server/copyServer";
+import { waitForTestServerPod, unsealTestServer } from "../../server/testServerPod";
 import { migrationEnv } from "../../server/emptyStore";
 import { backUpTestedKeys } from "../../server/unseal/keyBackup";
 import { removeOwnJob, startJob } from "../../jobs/nodeJob";
@@ -128,7 +128,7 @@ async function snapshotStopped(ctx: StepContext): Promise<Facts<"final-snapshot"
   await refuseUnwritable(file);
   try {
     await startJob(ctx, job);
-    const taken = await snapshotCopy(ctx, await waitForCopyPod(ctx, job.name), file);
+    const taken = await snapshotCopy(ctx, await waitForTestServerPod(ctx, job.name), file);
     return { ...taken, generation: current.statefulSet.metadata?.generation };
   } finally {
     await removeOwnJob(ctx, job.name);

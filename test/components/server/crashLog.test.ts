@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { StepContext } from "../../../components/run/step";
-import { unsealTestServer } from "../../../components/server/copyServer";
+import { unsealTestServer } from "../../../components/server/testServerPod";
 import { joinPod } from "../../../components/server/joining";
 import { unsealPod } from "../../../components/server/unseal/giveKey";
 import {

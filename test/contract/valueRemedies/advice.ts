@@ -35,7 +35,7 @@ function mentionsInCode(file: string, source: string): Mention[] {
   const visit = (node: ts.Node): void => {
     if (ts.isStringLiteralLike(node) || ts.isTemplateExpression(node)) {
       // These two fields describe a check, and give no advice.
-      if (ts.isPropertyAssignment(node.parent) && /^(?:source|observe)$/.test(node.parent.name.getText()))
+      if (ts.isPropertyAssignment(node.parent) && /^(?:source|examines)$/.test(node.parent.name.getText()))
         return;
       const parts = ts.isTemplateExpression(node)
         ? [node.head, ...node.templateSpans.map((span) => span.literal)]

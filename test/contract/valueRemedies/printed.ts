@@ -64,7 +64,7 @@ export const PRINTED: readonly PrintedRemedy[] = [
     affects: /^\+.*\/(?:safe-to-evict=false|do-not-disrupt=true)$/,
   },
   {
-    ...ofCheck("storage/storageChecks", "claims-outlive-scaling"),
+    ...ofCheck("storage/volumeChecks", "claims-outlive-scaling"),
     affects: /^\+.*\.when(?:Deleted|Scaled)=Retain$/,
   },
   {

@@ -41,7 +41,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "Jobs and CronJobs in the namespace that take Raft snapshots, and the server's storage type",
+    examines: "Jobs and CronJobs in the namespace that take Raft snapshots, and the server's storage type",
     judge: (state) => {
       const expected = "no Job that takes Raft snapshots, because file storage does not support them";
       if (hasLeftOldStore(state)) return notApplicable("the data was copied already");
@@ -76,7 +76,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "OpenBao's namespaces: whether each is locked or sealed",
+    examines: "OpenBao's namespaces: whether each is locked or sealed",
     judge: (state) => {
       const expected = "no locked or sealed OpenBao namespace";
       // On file storage, check namespace-seals reports the namespaces that have a seal of their own.
@@ -103,7 +103,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "OpenBao's namespaces: whether one has a seal of its own",
+    examines: "OpenBao's namespaces: whether one has a seal of its own",
     judge: (state) =>
       state.method.fromFileStorage
         ? judgeNamespaces(state, "no OpenBao namespace with a seal of its own", ({ by }) => by !== "lock")
@@ -120,7 +120,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "whether the StatefulSet has the containers that the config key trial.containers names",
+    examines: "whether the StatefulSet has the containers that the config key trial.containers names",
     judge: (state, { trial }) => {
       if (trial === undefined) return notApplicable("the config key trial.containers is not set");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
@@ -147,7 +147,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the mount types in every OpenBao namespace, if the final snapshot is taken from a temporary copy of the server",
     judge: (state) => {
       const expected = "no mount that changes external systems on its own";
@@ -172,7 +172,7 @@ export const backupChecks: readonly Check[] = [
     hazard: { ids: ["F30"], loss: "the backup copy lacks everything that was written after it was made" },
     severity: "warn",
     waivable: true,
-    observe: "the age and size of the backup copy, as step file-copy recorded them in the journal",
+    examines: "the age and size of the backup copy, as step file-copy recorded them in the journal",
     judge: (state) => {
       const expected = `a backup copy that is not empty and at most ${COPY_HOURS} hours old`;
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
@@ -198,7 +198,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the times of the trial migration, the server's CPU limit, the time that its init containers took, and the sleeps of its postStart hook",
     judge: (state) => {
       const expected = `an outage of at most ${OUTAGE_SECONDS} s`;
@@ -226,7 +226,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "Secrets in the Git checkout that have the key Secret's name, compared by digest with the Secret in the cluster",
     judge: ({ keyCopies }) => {
       const expected = "every copy in Git contains the same key as the Secret in the cluster";
@@ -257,7 +257,7 @@ export const backupChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "unencrypted Secrets in the Git checkout that have the key Secret's name",
+    examines: "unencrypted Secrets in the Git checkout that have the key Secret's name",
     judge: (state) => {
       const expected = "no copy in Git whose key differs from the Secret in the cluster";
       if (state.method.makesNewKeys) return notApplicable("this migration method creates new keys");

@@ -18,7 +18,7 @@ export const outsideCopyChecks: readonly Check[] = [
     hazard: { ids: ["F89"], loss: "if that one disk fails, both the store and its only backup are lost" },
     severity: "warn",
     waivable: true,
-    observe: "the config key backup.file, the journal, and Velero's Backups",
+    examines: "the config key backup.file, the journal, and Velero's Backups",
     judge: (state, { backup }) => {
       const expected = "a file in openbao-migration:backup.file, or a Velero Backup";
       if (!state.method.fromFileStorage)
@@ -45,7 +45,7 @@ export const outsideCopyChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    observe: "whether the files that the config key backup names exist on this machine, and the journal",
+    examines: "whether the files that the config key backup names exist on this machine, and the journal",
     judge: ({ foreignBackups }, { backup }) => {
       const expected = "names that no other file has";
       if (backup === undefined) return notApplicable("the config names no backup file");
@@ -72,7 +72,7 @@ export const outsideCopyChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the config key backup.snapshotFile and the journal, before stage land and before the cleanup",
+    examines: "the config key backup.snapshotFile and the journal, before stage land and before the cleanup",
     judge: (state, { stage, cleanup, backup }) => {
       const expected = "a Raft snapshot that was restored successfully in a test";
       const journal = valueOr(state.journal, []);

@@ -49,7 +49,7 @@ export const rehearsalChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    observe: `the record of a passed rehearsal, which is the file rehearsal.STACK.evidence.json or the output "evidence" of the stack in rehearsal.stack, compared with this migration's plan. With rehearsal.throwAway, the namespace's label ${REHEARSAL_LABEL} instead`,
+    examines: `the record of a passed rehearsal, which is the file rehearsal.STACK.evidence.json or the output "evidence" of the stack in rehearsal.stack, compared with this migration's plan. With rehearsal.throwAway, the namespace's label ${REHEARSAL_LABEL} instead`,
     judge: (state, config) => {
       const expected = `each stage up to ${config.stage} passed in a rehearsal with this plan, at most ${config.rehearsal.maxAgeHours} h ago`;
       return judgeObserved(state.rehearsal, expected, (view) => {

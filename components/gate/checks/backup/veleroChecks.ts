@@ -26,7 +26,7 @@ export const veleroChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "Velero's Backups, in every namespace",
+    examines: "Velero's Backups, in every namespace",
     judge: ({ velero }) => {
       const expected = "permission to list Velero's Backups, if Velero is installed";
       if (!velero.known && velero.failure === "forbidden") return fail(velero.why, expected);
@@ -49,7 +49,7 @@ export const veleroChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "each Velero Backup of the namespace: its phase, its age, and whether it has the data of the present claim data-<release>-0. That takes a PodVolumeBackup or DataUpload with the claim's UID and a snapshotID, or a ready VolumeSnapshot. Without those, there must be a snapshot for each bound claim, and no reason for Velero to skip this one",
     judge: (state, config) =>
       judgeBackups(state, (backups) => {
@@ -78,7 +78,7 @@ export const veleroChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the resource filters and label selectors of the Backups that check velero-backup accepts, and the labels and age of the key Secret",
     judge: (state, config) =>
       judgeBackups(state, (backups) => {

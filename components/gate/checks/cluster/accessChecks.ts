@@ -19,7 +19,7 @@ export const accessChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "the Lease that lets only one run work at a time, and which run owns it",
+    examines: "the Lease that lets only one run work at a time, and which run owns it",
     judge: ({ lease, serverTime, takenAt }) => {
       const expected = "no other run owns the Lease";
       return judgeObserved(lease, expected, (currentLease) => {
@@ -51,7 +51,7 @@ export const accessChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "the journal, the ConfigMap in which this program records its steps",
+    examines: "the journal, the ConfigMap in which this program records its steps",
     judge: ({ journal }) => {
       const expected = "a readable journal, or no journal yet";
       return judgeObserved(journal, expected, (entries) => pass(amount(entries.length, "entry"), expected));
@@ -68,7 +68,7 @@ export const accessChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     alsoRollback: true,
-    observe: "SelfSubjectAccessReviews for the verbs of each stage up to the configured one",
+    examines: "SelfSubjectAccessReviews for the verbs of each stage up to the configured one",
     judge: ({ access }, config) => {
       const expected = "every Kubernetes permission that the stages up to the configured stage need";
       const furthest = config.rollback ? ROLLBACK_PERMISSIONS_STAGE : config.stage;
@@ -96,7 +96,7 @@ export const accessChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "the checkout's folder and repository, the files that the config names, and the network policies openbao-raft",
     judge: (state, config) =>
       withCheckout(
@@ -132,7 +132,7 @@ export const accessChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "whether stage land can edit the files in the newest commit of the checkout",
+    examines: "whether stage land can edit the files in the newest commit of the checkout",
     judge: (state) =>
       withCheckout(state, "files that stage land can edit", ({ folder, unfit }, expected) => {
         if (folder !== "repository") return notApplicable("there is no repository");
@@ -149,7 +149,7 @@ export const accessChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "git status of the checkout",
+    examines: "git status of the checkout",
     judge: (state) =>
       withCheckout(state, "no uncommitted changes", ({ folder, changed }, expected) =>
         folder === "repository"

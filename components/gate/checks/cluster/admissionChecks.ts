@@ -51,7 +51,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "dry runs of the network probe pods, and whether the ResourceQuotas allow all of them at once",
+    examines: "dry runs of the network probe pods, and whether the ResourceQuotas allow all of them at once",
     judge: (state) => {
       const expected = "every probe pod is admitted, and the quotas allow all of them at once";
       if (isStepDone(state, "network-probe") || isDataMigrated(state))
@@ -73,7 +73,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "dry runs of each Job of stage backup and of its pod",
+    examines: "dry runs of each Job of stage backup and of its pod",
     judge: (state) => judgeJobDryRuns(state, ["backup-job"]),
     remedy: JOB_REMEDY,
   },
@@ -86,7 +86,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "dry runs of each Job of the migration method and of its pod",
+    examines: "dry runs of each Job of the migration method and of its pod",
     judge: (state) =>
       isStepDone(state, state.method.readyBy)
         ? notApplicable("the data has already been migrated")
@@ -103,7 +103,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "a dry run of the pod that the StatefulSet would create for openbao-1",
+    examines: "a dry run of the pod that the StatefulSet would create for openbao-1",
     judge: (state, config) => {
       const expected = "a pod from the StatefulSet's template is admitted";
       if (missingPods(state, config).length === 0) return notApplicable("all server pods exist");
@@ -126,7 +126,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "whether the ResourceQuotas allow the pods and volume claims of the servers that do not exist yet",
     judge: (state, config) => {
       const expected = "enough quota for the pods and volume claims of every server";
@@ -154,7 +154,7 @@ export const admissionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "dry runs of the Jobs that test each server's volumes and of their pods, and whether the ResourceQuotas allow all of them at once",
     judge: (state, config) => {
       const expected = "every Job and its pod are admitted, and the quotas allow all of them at once";

@@ -13,7 +13,7 @@ export const alertChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "whether the cluster has the PrometheusRule resource type (monitoring.coreos.com/v1)",
+    examines: "whether the cluster has the PrometheusRule resource type (monitoring.coreos.com/v1)",
     judge: ({ prometheusRules }, { alerts }) => {
       const expected = "the PrometheusRule resource type, because alerts are enabled";
       if (!alerts.enabled) return notApplicable("alerts are not enabled");

@@ -39,7 +39,7 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "kubeconfig, and the API server's version",
+    examines: "kubeconfig, and the API server's version",
     judge: ({ api }) =>
       api.known
         ? pass(api.value.version, "an answer from the API server")
@@ -57,7 +57,7 @@ export const baseChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     explains: "all",
-    observe: "the namespace",
+    examines: "the namespace",
     judge: ({ namespace, serversNear }, config) =>
       judgeObserved(namespace, "the namespace of OpenBao", (value) =>
         value === undefined
@@ -80,7 +80,7 @@ export const baseChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     blocksOtherChecks: true,
-    observe: "the Flux HelmRelease, or Helm's own record of the release",
+    examines: "the Flux HelmRelease, or Helm's own record of the release",
     judge: (state, config) => {
       const { kind } = deliveryOf(config);
       const { namespace, name } = helmReleaseOf(config);
@@ -112,7 +112,7 @@ export const baseChecks: readonly Check[] = [
     alsoRollback: true,
     blocksOtherChecks: true,
     explains: ["helm-release-exists", "delivery-fits", "source-unsealed", "data-claim-bound"],
-    observe: "the StatefulSet that the HelmRelease renders",
+    examines: "the StatefulSet that the HelmRelease renders",
     judge: (state, config) => {
       const expected = `StatefulSet "${config.release}"`;
       if (isNamespaceMissing(state.namespace)) return unread("the namespace does not exist", expected);
@@ -137,7 +137,7 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: "all",
-    observe: "the name of the server's container",
+    examines: "the name of the server's container",
     judge: (state, { release }) => {
       if (valueOr(state.release, undefined)?.pausedByUs === true || hasLeftOldStore(state))
         return notApplicable("the cutover has begun");
@@ -158,7 +158,7 @@ export const baseChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["helm-renders-same", "pod-revision", "version-target", "immutable-fields"],
-    observe:
+    examines:
       "the HelmRelease's Ready condition, generation and observed generation, or the status of Helm's newest revision",
     judge: (state, config) => {
       const { release } = state;
@@ -210,7 +210,7 @@ export const baseChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     alsoRollback: true,
-    observe:
+    examines:
       "this machine's clock, compared with the timestamp that the API server gives an object in a dry run",
     judge: ({ serverTime, takenAt }) => {
       const expected = "clocks that are less than 60 s apart";

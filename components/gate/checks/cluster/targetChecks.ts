@@ -32,7 +32,7 @@ export const targetChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     explains: "all",
-    observe: `the namespace's uid, compared with the config key namespaceUid and the stack output "target", and the label ${REHEARSAL_LABEL}`,
+    examines: `the namespace's uid, compared with the config key namespaceUid and the stack output "target", and the label ${REHEARSAL_LABEL}`,
     judge: ({ namespace, stackTarget, rehearsal }, config) => {
       const expected = "the namespace that this stack has worked on before, unless the stack is new";
       const currentNamespace = valueOr(namespace, undefined);
@@ -88,7 +88,7 @@ export const targetChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     explains: "all",
-    observe:
+    examines:
       "the config key release, compared with the journal and the stored settings, and from the stop of the old server until stage land also carry, delivery and performanceMultiplier",
     judge: (state, config) => {
       const release = migratedRelease(valueOr(state.journal, []), valueOr(state.settings, undefined));
@@ -131,7 +131,7 @@ export const targetChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: "all",
-    observe: "the storage type in the server's ConfigMap, once the data is on Raft",
+    examines: "the storage type in the server's ConfigMap, once the data is on Raft",
     judge: (state, config) => {
       const expected = "the Helm values for Raft, because the data is on Raft";
       if (!needsRaftValues(state)) return notApplicable("the migration has not put the data on Raft");

@@ -21,7 +21,7 @@ export const gitKeyChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    observe:
+    examines:
       "the file git.keySecret on the branch that stage land commits to, decrypted in memory with SOPS and compared with the key Secret",
     judge: (state) => {
       const expected =
@@ -67,7 +67,7 @@ export const gitKeyChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "if the migration creates new keys (the config key carry is reseed): the checkout's branch and uncommitted changes, sops on the PATH, its creation rules, a test encryption of placeholders in memory, and (with git.push) a dry run of the push",
     judge: (state) => {
       const expected =

@@ -28,7 +28,7 @@ export const hardenChecks: readonly Check[] = [
     hazard: { ids: ["F92"], loss: "the servers restart with a seal that cannot unseal them" },
     severity: "block",
     waivable: false,
-    observe: "the files of harden.seal, the servers' version, and the StatefulSet's update strategy",
+    examines: "the files of harden.seal, the servers' version, and the StatefulSet's update strategy",
     judge: (state, { harden }) => {
       const { wantedSeal, statefulSet } = state;
       const expected =
@@ -63,7 +63,7 @@ export const hardenChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the files of harden.seal, for a literal key, token or password",
+    examines: "the files of harden.seal, for a literal key, token or password",
     judge: ({ wantedSeal, journal }, { harden }) => {
       const expected = "only references to Secrets";
       if (harden?.seal === undefined) return notApplicable("the config key harden.seal is not set");
@@ -85,7 +85,7 @@ export const hardenChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "the capabilities of the program's token on sys/rotate and, from OpenBao 2.6, on sys/generate-root-token",
     judge: (state, { harden }) => {
       const expected =
@@ -124,7 +124,7 @@ export const hardenChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "leases of the secrets engines in all namespaces",
+    examines: "leases of the secrets engines in all namespaces",
     judge: (state) => {
       const { leasingMounts, keySecret } = state;
       const expected = "no lease outside auth/, unless the config key harden.rootLeases is set";

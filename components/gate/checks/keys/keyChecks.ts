@@ -45,7 +45,7 @@ export const keyChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     blocksOtherChecks: true,
-    observe: "whether the key Secret exists and has the keys that the program uses. No value is reported",
+    examines: "whether the key Secret exists and has the keys that the program uses. No value is reported",
     judge: (state, config) => {
       const { keySecret, namespace } = state;
       const { name } = config.keySecret;
@@ -93,7 +93,7 @@ export const keyChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "the format, encoding and length of the stored unseal key, and whether it is a placeholder",
+    examines: "the format, encoding and length of the stored unseal key, and whether it is a placeholder",
     judge: (state, config) => {
       const several = typeof config.keySecret.unsealKey !== "string";
       const one = several ? "key shares" : "one key";
@@ -133,7 +133,7 @@ export const keyChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "seal type, shares and threshold of the first server",
+    examines: "seal type, shares and threshold of the first server",
     judge: (state, config) => {
       const shapes = Object.values(valueOr(state.keySecret, undefined)?.unsealKeys ?? {});
       const shareCount =
@@ -171,7 +171,7 @@ export const keyChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "whether the key Secret or the key file still contains the key that step key-proof tested",
+    examines: "whether the key Secret or the key file still contains the key that step key-proof tested",
     judge: (state, config) => {
       const expected = "the same unseal key that step key-proof tested on this store";
       if (isDataMigrated(state)) return notApplicable("the key has already unsealed the store on Raft");
@@ -211,7 +211,7 @@ export const keyChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "field managers, owner references and the owner label of the key Secret",
+    examines: "field managers, owner references and the owner label of the key Secret",
     judge: (state, config) => {
       const expected = "no deploy tool among the Secret's writers";
       if (keysUsed(state, config).length === 0) return notApplicable(NOT_USED);
@@ -235,7 +235,7 @@ export const keyChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the first server's seal, and how the server is unsealed",
+    examines: "the first server's seal, and how the server is unsealed",
     judge: (state, config) => {
       const expected = "auto-unseal or key holders, unless you accept a stored unseal key";
       const seal = server0(state)?.seal;

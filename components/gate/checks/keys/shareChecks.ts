@@ -29,7 +29,7 @@ export const shareChecks: readonly Check[] = [
     waivable: false,
     alsoRollback: true,
     blocksOtherChecks: true,
-    observe:
+    examines:
       "the format and number of the key shares in the key file, and whether they fit together. No value is reported",
     judge: (state, config) => {
       const expected =
@@ -64,7 +64,7 @@ export const shareChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     isReminder: true,
-    observe: "whether the key shares are only in the key file",
+    examines: "whether the key shares are only in the key file",
     judge: (state, config) => {
       const expected = "somebody who can unseal a server after each restart, also after the migration";
       if (config.keyFile === undefined || unsealMethodIn(state, config) !== "secret")
@@ -85,7 +85,7 @@ export const shareChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     skippedInOutage: true,
-    observe: "the PGP keys that harden.shares.pgpKeys names, read on this machine",
+    examines: "the PGP keys that harden.shares.pgpKeys names, read on this machine",
     judge: (state, { harden }) => {
       const expected = "one PGP public key for each key holder, currently valid for encryption";
       if (harden?.shares === undefined) return notApplicable(NO_SHARES);
@@ -110,7 +110,7 @@ export const shareChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     skippedInOutage: true,
-    observe: "how the servers are unsealed",
+    examines: "how the servers are unsealed",
     judge: (state, config) => {
       const expected = "servers that are unsealed with the key Secret, whose key harden.shares replaces";
       if (config.harden?.shares === undefined) return notApplicable(NO_SHARES);

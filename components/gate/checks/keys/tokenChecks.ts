@@ -38,7 +38,7 @@ export const tokenChecks: readonly Check[] = [
     waivable: false,
     skippedInOutage: true,
     blocksOtherChecks: true,
-    observe: "the format and encoding of the stored token, and whether it is a placeholder",
+    examines: "the format and encoding of the stored token, and whether it is a placeholder",
     judge: (state, config) => {
       const expected =
         "a token as OpenBao printed it, without an extra layer of base64, or everything that bao operator init printed";
@@ -89,7 +89,7 @@ export const tokenChecks: readonly Check[] = [
     skippedInOutage: true,
     explains: ["vote-rights"],
     blocksOtherChecks: true,
-    observe: "the capabilities of the program's token on the paths that the stages use",
+    examines: "the capabilities of the program's token on the paths that the stages use",
     judge: (state, config) => {
       const expected = "a valid token with the root policy or the listed capabilities";
       const skipReason = whyTokenIsNotNeeded(state, config);
@@ -132,7 +132,7 @@ export const tokenChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    observe: "the remaining TTL of the program's token, from auth/token/lookup-self",
+    examines: "the remaining TTL of the program's token, from auth/token/lookup-self",
     judge: (state, config) => {
       const needed = neededTtlSeconds(config);
       const expected = `a token that never expires, or is valid for at least ${formatDuration(needed)}`;

@@ -19,7 +19,7 @@ export const budgetChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the PodDisruptionBudgets that select the server's pods, and whether the Helm values disable the chart's budget",
     judge: (state, { release }) => {
       const isChartBudgetOff = valueOr(state.release, undefined)?.pdbOff === true;
@@ -52,7 +52,7 @@ export const budgetChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "maxUnavailable in the Helm values, or your own PodDisruptionBudget if the values disable the chart's budget",
     judge: ({ budgets, release }, { replicas }) => {
       const maxAllowed = Math.floor((replicas - 1) / 2);

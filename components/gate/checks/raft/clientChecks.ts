@@ -31,7 +31,7 @@ export const clientChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     isAnnounced: true,
-    observe: `the setting ${DISABLE_STANDBY_READS} in the server config, the number of config files, and the version of OpenBao`,
+    examines: `the setting ${DISABLE_STANDBY_READS} in the server config, the number of config files, and the version of OpenBao`,
     judge: (state, config) => {
       const expected = "standbys that forward every read to the leader";
       if (config.standbyReads) return notApplicable("the config key standbyReads is true");
@@ -85,7 +85,7 @@ export const clientChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     alsoRollback: true,
-    observe: `the transit mounts of a server that runs on Raft, and the setting ${DISABLE_CACHE} in its config`,
+    examines: `the transit mounts of a server that runs on Raft, and the setting ${DISABLE_CACHE} in its config`,
     judge: (state) => {
       const expected = "no transit mount that caches its keys on Raft";
       if (server0(state)?.seal.storageType === "file")
@@ -113,7 +113,7 @@ export const clientChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe: "BAO_API_ADDR in the pod template, compared with the names in the first server's certificate",
+    examines: "BAO_API_ADDR in the pod template, compared with the names in the first server's certificate",
     judge: (state, config) => {
       const expected = "a certificate that covers the address which each server advertises";
       const names = server0(state)?.certificateNames;

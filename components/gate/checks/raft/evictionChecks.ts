@@ -46,7 +46,8 @@ export const evictionChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["update-on-delete"],
-    observe: "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
+    examines:
+      "the annotations and variables of Reloader and Wave on the StatefulSet, and its update strategy",
     judge: (state) => {
       const expected = "updateStrategy OnDelete, with which a changed pod template restarts no pod";
       if (isPastOldServer(state)) return notApplicable("the cutover has begun");
@@ -71,7 +72,7 @@ export const evictionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "VerticalPodAutoscalers, HorizontalPodAutoscalers and KEDA's ScaledObjects of the namespace that target the StatefulSet",
     judge: (state, { stage }) => {
       const expected = "no active autoscaler for the StatefulSet from stage cutover on";
@@ -113,7 +114,7 @@ export const evictionChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "annotations of the pod template that encourage eviction, and the taints, cordons and Karpenter label of the servers' nodes",
     judge: ({ statefulSet, nodes, pods }) => {
       const expected = "nothing that marks the pods or their nodes for eviction";

@@ -43,7 +43,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the postStart hook, sidecars and init containers of the server's pod, with the scripts that they mount",
     explains: ["hook-wait"],
     judge: withFollowersDue(({ followerStart }, config) => {
@@ -93,7 +93,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the listeners' addresses in the server config, the ports of sidecars, and BAO_CLUSTER_ADDR of the server's container",
     judge: withFollowersDue((state, config) => {
       const { serverConfig, statefulSet } = state;
@@ -149,7 +149,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "hostNetwork, dnsPolicy, dnsConfig and hostAliases of the StatefulSet's template",
+    examines: "hostNetwork, dnsPolicy, dnsConfig and hostAliases of the StatefulSet's template",
     explains: ["host-network"],
     judge: withFollowersDue(({ statefulSet }, config) => {
       const { release, namespace } = config;
@@ -175,7 +175,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "whether HTTP_PROXY, HTTPS_PROXY and NO_PROXY of the server's container send requests for the names in retry_join to a proxy",
     judge: withFollowersDue(({ followerStart, serverConfig }, config) => {
       const expected = "no proxy, or a NO_PROXY that covers the servers' names";
@@ -205,7 +205,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the paths and commands of the liveness and startup probes in the server's pod, with the scripts that they mount",
     explains: ["liveness-probe"],
     judge: withFollowersDue(({ followerStart }, config) => {
@@ -238,7 +238,7 @@ export const followerChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "pod management policy and readiness probe of the StatefulSet",
+    examines: "pod management policy and readiness probe of the StatefulSet",
     judge: withFollowersDue(({ statefulSet }) => {
       const expected = "a readiness probe that an unsealed standby passes, or podManagementPolicy Parallel";
       const { podManagementPolicy, readinessPath } = valueOr(statefulSet, undefined) ?? {};
@@ -264,7 +264,7 @@ export const followerChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the server's readiness probe, and whether your Helm values set publishNotReadyAddresses to true for a Service",
     judge: (state, config) => {
       const expected = "Services that send clients only to unsealed servers";
@@ -310,7 +310,7 @@ export const followerChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the capabilities of the program's token on the paths that keep a follower from becoming a voter too early",
     judge: ({ token }) => {
       const expected = `a token with "update" on ${VOTE_PATHS.join(", ")}`;

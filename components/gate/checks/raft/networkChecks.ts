@@ -40,7 +40,7 @@ export const networkChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the nodes that are ready, schedulable, and match the pods' tolerations and selectors, and what the anti-affinity and the topology spread constraints allow beside the other pods of the namespace",
     judge: withFollowersDue(({ statefulSet, nodes, unplacedFollower }, config) => {
       const expected = `a node for each of ${amount(config.replicas, "server")}`;
@@ -98,7 +98,7 @@ export const networkChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "pod anti-affinity and topology spread constraints of the StatefulSet, and the nodes that can run its pods",
     judge: withFollowersDue(({ statefulSet, nodes }, { replicas }) => {
       const expected = `a different node for each of the ${replicas} servers`;
@@ -139,7 +139,7 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     followersOnly: true,
-    observe:
+    examines:
       "whether the NetworkPolicies and CiliumNetworkPolicies that select the server's pods allow ports 8200 and 8201 in both directions",
     judge: (state, { stage }) => {
       const expected = "ports 8200 and 8201 open between the server pods, for ingress and egress";
@@ -170,7 +170,7 @@ export const networkChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the policies named openbao-raft, and the other policies that select the server's pods",
+    examines: "the policies named openbao-raft, and the other policies that select the server's pods",
     judge: ({ policies, ciliumPolicies }) => {
       const expected = `the policy ${POLICY_NAME} only together with a policy of your own that allows the clients`;
       return judgeObserved(policies, expected, (own) =>
@@ -197,7 +197,7 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     followersOnly: true,
-    observe: "the labels of the server's pods, if policies block port 8200 or 8201 between them",
+    examines: "the labels of the server's pods, if policies block port 8200 or 8201 between them",
     judge: (state, { release }) => {
       const labels = Object.keys(serverLabels(release));
       const expected = `pods with the labels ${labels.join(" and ")}`;
@@ -224,7 +224,7 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "CiliumNetworkPolicies that isolate the server's pods, and the one that stage network adds",
+    examines: "CiliumNetworkPolicies that isolate the server's pods, and the one that stage network adds",
     judge: (state) => {
       const expected = "Cilium policies that let server pods reach each other on 8200 and 8201";
       return judgeObserved(state.ciliumPolicies, expected, (policies) => {
@@ -256,7 +256,7 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     followersOnly: true,
-    observe: "the headless Service of the StatefulSet",
+    examines: "the headless Service of the StatefulSet",
     judge: ({ services, statefulSet }) => {
       // The Service's ports do not matter, because a headless Service's DNS names resolve directly to the
       // pods.
@@ -282,7 +282,7 @@ export const networkChecks: readonly Check[] = [
     hazard: { ids: ["I9"], loss: "clients of the active Service reach no server, or reach a standby" },
     severity: "block",
     waivable: true,
-    observe: "EndpointSlices of Service <release>-active",
+    examines: "EndpointSlices of Service <release>-active",
     judge: (state, { release }) => {
       const expected = "exactly one pod behind the active Service";
       if (!isPastStage(state, "replicas"))
@@ -308,7 +308,7 @@ export const networkChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe: "hostNetwork of the StatefulSet's template",
+    examines: "hostNetwork of the StatefulSet's template",
     judge: withFollowersDue(({ statefulSet }) => {
       const expected = "pods on the pod network";
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>

@@ -45,7 +45,7 @@ export const policyChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "whether the NetworkPolicies and Cilium policies that select each server allow its egress to the API server and, with followers, to DNS",
     judge: withRaftStartDue((state, config) => {
       const destinations = destinationsOf(config);
@@ -67,7 +67,7 @@ export const policyChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the peers and ports of the deny rules in the Cilium policies that select the server's pods",
+    examines: "the peers and ports of the deny rules in the Cilium policies that select the server's pods",
     judge: withRaftStartDue((state, config) => {
       const expected = "no deny rule that matches Raft's traffic, DNS or the API server";
       return judgeObserved(state.ciliumPolicies, expected, (policies = []) =>
@@ -91,7 +91,7 @@ export const policyChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "whether policies that select only some of the servers, for example by the pod's name, allow ports 8200 and 8201",
     judge: withFollowersDue((state, config) => {
       const expected = "ports 8200 and 8201 open between all servers";

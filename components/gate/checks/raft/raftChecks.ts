@@ -43,7 +43,7 @@ export const raftChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe: "the status of each server while followers are being added",
+    examines: "the status of each server while followers are being added",
     judge: (state) => {
       const expected = "a Raft leader";
       if (!replicasAreUnderWay(state)) return notApplicable("no follower is being added");
@@ -78,7 +78,7 @@ export const raftChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the postStart hooks in the server's pod, with the scripts that they mount: how often they loop and how long they sleep",
     judge: ({ followerStart }, config) => {
       const expected = "no postStart hook, or one that ends immediately";
@@ -109,7 +109,7 @@ export const raftChecks: readonly Check[] = [
     hazard: { ids: ["I8"], loss: "a liveness probe kills a sealed server before it can be unsealed" },
     severity: "warn",
     waivable: true,
-    observe: "liveness probe of the StatefulSet",
+    examines: "liveness probe of the StatefulSet",
     judge: ({ statefulSet }) => {
       const expected = "no liveness probe during the migration";
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
@@ -127,7 +127,7 @@ export const raftChecks: readonly Check[] = [
     hazard: { ids: ["I15"], loss: "a Raft node without a pod counts towards the quorum, but never votes" },
     severity: "block",
     waivable: true,
-    observe: "the node ids and addresses in the Raft configuration, compared with the pod names",
+    examines: "the node ids and addresses in the Raft configuration, compared with the pod names",
     judge: (state, { release, replicas }) => {
       const expected = "each Raft node has the name of a pod as its id or in its address";
       if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
@@ -165,7 +165,7 @@ export const raftChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "voters in the Raft configuration",
+    examines: "voters in the Raft configuration",
     judge: (state, config) => {
       const expected = `${config.replicas} voters and one leader`;
       if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
@@ -197,7 +197,7 @@ export const raftChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: ["raft-voters", "servers-unsealed"],
-    observe:
+    examines:
       "the seal status of every server, and the voters in the Raft configuration. Step resume checks both again, and waits until every follower has caught up",
     judge: (state, config) => {
       const expected = amount(config.replicas, "unsealed voter");
@@ -231,7 +231,7 @@ export const raftChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the config key replicas, and whether the Helm values disable the chart's disruption budget",
+    examines: "the config key replicas, and whether the Helm values disable the chart's disruption budget",
     judge: ({ release }, { replicas }) => {
       if (replicas > 1) return notApplicable("the config has more than one replica");
       const isChartBudgetOff = valueOr(release, undefined)?.pdbOff === true;
@@ -255,7 +255,7 @@ export const raftChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the StatefulSet's number of replicas after stage land",
+    examines: "the StatefulSet's number of replicas after stage land",
     judge: (state, { replicas }) => {
       const expected = `${amount(replicas, "replica")}, as openbao-migration:replicas says`;
       if (!hasLanded(state)) return notApplicable("the migration has not completed stage land");
@@ -290,7 +290,7 @@ export const raftChecks: readonly Check[] = [
     hazard: { ids: ["F91"], loss: "a rolling update restarts servers while the program adds them" },
     severity: "warn",
     waivable: true,
-    observe: "update strategy of the StatefulSet",
+    examines: "update strategy of the StatefulSet",
     judge: ({ statefulSet }) => {
       const expected = "updateStrategy OnDelete, so that only this program restarts the pods";
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>

@@ -39,7 +39,7 @@ export const raftStartChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "server.service in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds",
     judge: (state, config) => {
       const expected =
@@ -95,7 +95,7 @@ export const raftStartChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "whether the first server has its ServiceAccount token mounted and can read it",
+    examines: "whether the first server has its ServiceAccount token mounted and can read it",
     judge: (state) => {
       const expected = "a token at /var/run/secrets/kubernetes.io/serviceaccount that the server can read";
       if (isOnRaft(state)) return notApplicable("the release is on Raft already");
@@ -130,7 +130,7 @@ export const raftStartChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "whether the server's container mounts the CA file that retry_join uses",
+    examines: "whether the server's container mounts the CA file that retry_join uses",
     judge: (state, { tls }) => {
       const expected = `a file from Secret "${tls?.caSecret ?? "?"}", whose CA this program has verified`;
       if (tls === undefined || isOnRaft(state))
@@ -162,7 +162,7 @@ export const raftStartChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the names in the first server's certificate, compared with the DNS names of all servers",
+    examines: "the names in the first server's certificate, compared with the DNS names of all servers",
     judge: (state, { tls, release, replicas }) => {
       const names = Array.from({ length: replicas }, (_, n) => `${release}-${n}.${release}-internal`);
       const expected = `a certificate for ${names.join(", ")}`;
@@ -212,7 +212,7 @@ export const raftStartChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the access modes of the PersistentVolumeClaims that the StatefulSet's pod template mounts by name",
     judge: (state) => {
       const expected = "PersistentVolumeClaims that several nodes can mount";

@@ -41,7 +41,7 @@ export const raftWriteChecks: readonly Check[] = [
     alsoRollback: true,
     rollbackModes: TO_FILE_STORAGE,
     explains: ["followers-admitted"],
-    observe: "dry runs of the first server's pod, both for Raft and for a rollback",
+    examines: "dry runs of the first server's pod, both for Raft and for a rollback",
     judge: (state, { rollback, stage }) => {
       const expected = "a new pod of the server is admitted";
       const stops = rollback ? isDataMigrated(state) : stage === "harden" || !isPastStage(state, "verify");
@@ -61,7 +61,7 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["replica-objects-admitted"],
-    observe: "dry runs of each object that the values for one Raft node add or change",
+    examines: "dry runs of each object that the values for one Raft node add or change",
     judge: ({ raftWrites, helm }) => {
       const expected = "every object that the values for Raft add or change is admitted";
       return judgeObserved(raftWrites, expected, ({ cutover, unrendered }) => {
@@ -84,7 +84,7 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "dry runs of the StatefulSet and the PodDisruptionBudget for all replicas",
+    examines: "dry runs of the StatefulSet and the PodDisruptionBudget for all replicas",
     judge: ({ raftWrites }) => {
       const expected = "the StatefulSet and its budget are admitted with all replicas";
       return judgeObserved(raftWrites, expected, ({ replicas }) => judgeDryRuns(replicas, expected));
@@ -103,7 +103,7 @@ export const raftWriteChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "which dry runs of the objects for Raft you lack the permission for",
+    examines: "which dry runs of the objects for Raft you lack the permission for",
     judge: ({ raftWrites }) => {
       const expected = "the permissions for a dry run of every object";
       if (!raftWrites.known) return notApplicable("no dry run was made");
@@ -129,7 +129,7 @@ export const raftWriteChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
+    examines: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
     judge: ({ raftWrites, method }, config) => {
       const { namespace, release } = config;
       const expected = "every route and Service keeps reaching the server until the cutover stops it";
@@ -156,7 +156,7 @@ export const raftWriteChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the type of the Services that the values for Raft add",
+    examines: "the type of the Services that the values for Raft add",
     judge: ({ raftWrites }) => {
       const names = (valueOr(raftWrites, undefined)?.services ?? []).flatMap((one) =>
         one.isLoadBalancer ? one.name : [],

@@ -58,7 +58,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "how far an unfinished rollback has progressed according to the journal, and whether OpenBao is available on Raft",
     judge: (state) => {
       const expected = "no unfinished rollback";
@@ -88,7 +88,7 @@ export const rollbackChecks: readonly Check[] = [
     hazard: { ids: ["F79"], loss: "every write since the cutover would be lost" },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "whether the journal records that the server was stopped and the release resumed, and this program's annotations on the HelmRelease that mark it as suspended and record the old Helm values",
     judge: (state) => {
       const expected = "a migration that has not completed stage land";
@@ -115,7 +115,7 @@ export const rollbackChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: ["rollback-vote-rights"],
-    observe:
+    examines:
       "whether the cluster has a leader, and, in the journal, whether any follower was a voter and how far a rollback in another mode has progressed",
     judge: (state, config) => {
       const expected = "a Raft leader, or the first server as the only voter";
@@ -155,7 +155,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the capabilities of the program's token on the paths that turn a follower into a non-voter",
+    examines: "the capabilities of the program's token on the paths that turn a follower into a non-voter",
     judge: (state) => {
       const expected = "a token that may turn the followers into non-voters";
       const token = valueOr(state.token, undefined);
@@ -181,7 +181,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the server mode in the HelmRelease's values, and the annotation that records the old values",
+    examines: "the server mode in the HelmRelease's values, and the annotation that records the old values",
     judge: (state) => {
       const expected =
         "standalone Helm values, or the record of them that this program made at the start of the cutover";
@@ -204,7 +204,7 @@ export const rollbackChecks: readonly Check[] = [
     hazard: { ids: ["I18", "F38"], loss: "the standalone server would start without its data" },
     severity: "block",
     waivable: false,
-    observe:
+    examines:
       "the claim data-<release>-0, and whether the journal records a cleanup. The rollback's Job checks the files themselves",
     judge: (state, { release }) => {
       const name = `data-${release}-0`;
@@ -252,7 +252,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "when the claim data-<release>-0 was created, and when the cutover stopped the old server",
+    examines: "when the claim data-<release>-0 was created, and when the cutover stopped the old server",
     judge: (state, { release }) => {
       const expected = "the claim on which the old server ran";
       return isFirstClaimReplaced(state)
@@ -276,7 +276,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "whether the key Secret or the key file still contains the key that step key-proof tested",
+    examines: "whether the key Secret or the key file still contains the key that step key-proof tested",
     judge: (state, config) => {
       const expected = "the unseal key that step key-proof tested on the file storage";
       if (!isDataMigrated(state)) return notApplicable("no server runs on Raft");
@@ -308,7 +308,7 @@ export const rollbackChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     skippedInOutage: true,
-    observe: "whether key holders replace the stored key that was tested on the file storage",
+    examines: "whether key holders replace the stored key that was tested on the file storage",
     judge: (state, config) => {
       const proof = newestProof(valueOr(state.journal, []))?.observed;
       if (config.unseal !== "people" || !state.method.fromFileStorage || proof?.fingerprint === undefined)
@@ -338,7 +338,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
+    examines: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
     judge: (state) => judgeRollbackVersion(state),
     remedy: (config) => deliveryOf(config).advice.keepOldVersion,
   },
@@ -349,7 +349,7 @@ export const rollbackChecks: readonly Check[] = [
     hazard: { ids: ["F81"], loss: "writes that were made on Raft are not in the file storage" },
     severity: "warn",
     waivable: true,
-    observe: "when the old server was stopped according to the journal, and whether the data is on Raft",
+    examines: "when the old server was stopped according to the journal, and whether the data is on Raft",
     judge: (state) => judgeLostWrites(state),
     remedy: (config, _now, state) => {
       const entries = state === undefined ? [] : valueOr(state.journal, []);

@@ -22,7 +22,7 @@ export const configChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["store-place"],
-    observe:
+    examines:
       "the -config arguments of the server's container (server.extraArgs), the files that they name, and environment variables that configure Raft storage",
     judge: (state) => {
       const expected = "no storage block and no Raft storage setting outside the chart's own server config";
@@ -67,7 +67,7 @@ export const configChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the audit blocks in the rendered server config, if the server is already on Raft",
+    examines: "the audit blocks in the rendered server config, if the server is already on Raft",
     judge: (state) => {
       const expected = "audit blocks with the same text in each pod";
       if (valueOr(state.release, undefined)?.mode !== "raft")
@@ -99,7 +99,7 @@ export const configChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "paths in the server config that exist only on the first server's volumes, and what init containers create there",
     judge: (state) => {
       const expected =

@@ -38,7 +38,7 @@ export const methodChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "access modes of the PersistentVolumeClaim data-<release>-0",
+    examines: "access modes of the PersistentVolumeClaim data-<release>-0",
     judge: (state, { release }) => {
       const expected = "a volume that a Job on the server's node can mount while the server is running";
       if (!state.method.fromFileStorage || isDataMigrated(state))
@@ -58,7 +58,7 @@ export const methodChecks: readonly Check[] = [
     hazard: { ids: ["F30"], loss: "everything that was written after the snapshot was taken is lost" },
     severity: "block",
     waivable: true,
-    observe: "the time at which the snapshot file was taken, as stage backup recorded it in the journal",
+    examines: "the time at which the snapshot file was taken, as stage backup recorded it in the journal",
     judge: (state, config) => {
       if (!state.method.fromSnapshotFile)
         return notApplicable("this migration method does not restore an existing snapshot file");
@@ -96,7 +96,7 @@ export const methodChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "whether the config key carry has changed since step set-aside moved the old store",
+    examines: "whether the config key carry has changed since step set-aside moved the old store",
     judge: ({ journal, method }) => {
       const expected = "the same migration method with which the old store's files were moved away";
       return judgeObserved(journal, expected, (entries) => {
@@ -138,7 +138,7 @@ export const methodChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the names of the CronJobs and Jobs in the namespace",
+    examines: "the names of the CronJobs and Jobs in the namespace",
     judge: (state, { reseed }) => {
       const expected = "each CronJob and Job that the config key reseed.jobs names to fill the new store";
       if (!state.method.makesNewKeys || isDataMigrated(state))
@@ -173,7 +173,7 @@ export const methodChecks: readonly Check[] = [
     hazard: { ids: ["F25"], loss: "the server is stopped, and then its new keys cannot be stored" },
     severity: "block",
     waivable: false,
-    observe: "whether the key Secret is immutable",
+    examines: "whether the key Secret is immutable",
     judge: (state) => {
       const expected = "a key Secret that is not immutable, so that the new keys can be stored";
       if (!state.method.makesNewKeys) return notApplicable("this migration method does not create new keys");
@@ -195,7 +195,7 @@ export const methodChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: `whether the journal records that the old store was moved away (step set-aside), if the ConfigMap ${CLAIM_NAME} records that a new store was initialised`,
+    examines: `whether the journal records that the old store was moved away (step set-aside), if the ConfigMap ${CLAIM_NAME} records that a new store was initialised`,
     judge: (state) => {
       const expected = `no ConfigMap ${CLAIM_NAME}, or a journal that records the migration which created it`;
       if (!state.method.startsEmpty)
@@ -228,7 +228,7 @@ export const methodChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "retry_join in the rendered server config, if the server is already on Raft",
+    examines: "retry_join in the rendered server config, if the server is already on Raft",
     judge: (state, config) => {
       const { method, release, serverConfig } = state;
       const first = `${config.release}-0`;
@@ -269,7 +269,7 @@ export const methodChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the Raft node's id and address, and node_id in the rendered server config, if the server is already on Raft",
     judge: (state, { release }) => {
       const pod = `${release}-0`;

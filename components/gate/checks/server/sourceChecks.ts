@@ -45,7 +45,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the diagnosis of the server, which the status command also shows",
+    examines: "the diagnosis of the server, which the status command also shows",
     judge: (state, config) => {
       const expected = "an initialised, unsealed server that would also survive a restart";
       const diagnosis = diagnose(state, config);
@@ -87,7 +87,7 @@ export const sourceChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: ["server-config"],
-    observe: "storage_type of the first server",
+    examines: "storage_type of the first server",
     judge: (state, config) => {
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       const { fromFileStorage, sources, oneNode } = state.method;
@@ -133,7 +133,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the mode in the release's Helm values, against the storage type of the running server",
+    examines: "the mode in the release's Helm values, against the storage type of the running server",
     judge: (state, { helmRelease }) => {
       const expected = "standalone values on storage file, or ha.raft values on storage raft";
       // Check server-config no longer runs once the data is on Raft, but each run still converts the
@@ -177,7 +177,7 @@ export const sourceChecks: readonly Check[] = [
     // the stack that did the migration remembers its steps as done, and runs none of them again.
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the release's server mode and whether it is paused, the storage type, and whether the journal records the start of a cutover (step pause)",
     judge: (state, { stage }) => {
       const expected = "a journal that records the migration";
@@ -209,7 +209,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "each pod's revision, compared with the StatefulSet's updateRevision",
+    examines: "each pod's revision, compared with the StatefulSet's updateRevision",
     judge: (state) => {
       const expected = "every pod on the StatefulSet's updateRevision";
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
@@ -254,7 +254,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "server.ha.replicas in the release's Helm values",
+    examines: "server.ha.replicas in the release's Helm values",
     judge: ({ release }) => {
       const expected = "server.ha.replicas is not set, or is an odd number without quotes";
       return judgeExisting(release, "the release", expected, ({ haReplicas }) => {
@@ -278,7 +278,7 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "cluster id and leader of every server that answers",
+    examines: "cluster id and leader of every server that answers",
     judge: (state) => {
       const expected = "one cluster id and at most one leader";
       const answering = Object.entries(state.servers).flatMap(([pod, status]) =>
@@ -302,7 +302,7 @@ export const sourceChecks: readonly Check[] = [
     hazard: { ids: ["I7", "I20"], loss: "a sealed server behind the Service answers clients with 503" },
     severity: "block",
     waivable: true,
-    observe: "seal-status of every server",
+    examines: "seal-status of every server",
     judge: (state, config) => {
       if (!isDataMigrated(state)) return notApplicable("the data is not on Raft yet");
       if (replicasAreUnderWay(state)) return notApplicable("the replicas are being added");

@@ -24,7 +24,7 @@ export const successorChecks: readonly Check[] = [
     alsoRollback: true,
     rollbackModes: TO_FILE_STORAGE,
     explains: ["evictable-pods"],
-    observe:
+    examines:
       "the Secrets, ConfigMaps and claims of every container in the servers' next pods, the nodes that can reach their volumes, and the ResourceQuotas",
     judge: (state, config) => {
       const expected = "a new pod of the server has a node, and everything that it refers to";

@@ -29,7 +29,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the standalone server config in the Helm values, converted to a Raft config in memory",
+    examines: "the standalone server config in the Helm values, converted to a Raft config in memory",
     judge: (state) => {
       const expected = "a server config that can be converted to a Raft config";
       const isConverted = state.method.fromFileStorage
@@ -69,7 +69,7 @@ export const versionChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     blocksOtherChecks: true,
-    observe: "tls_disable of the API listener in the server config, compared with the config key tls",
+    examines: "tls_disable of the API listener in the server config, compared with the config key tls",
     judge: (state, { tls }) => {
       const expected =
         "openbao-migration:tls set exactly if the listener uses TLS, and a listener that does not require client certificates";
@@ -101,7 +101,7 @@ export const versionChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     isReminder: true,
-    observe: "tls_disable of the API listener in the server config",
+    examines: "tls_disable of the API listener in the server config",
     judge: (state) => {
       const expected = "a listener with TLS, unless you accept unencrypted traffic inside the cluster";
       const tls = valueOr(state.serverConfig, undefined)?.tls;
@@ -124,7 +124,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "version of the first server, of the StatefulSet's image, and server.image.tag of the values",
+    examines: "version of the first server, of the StatefulSet's image, and server.image.tag of the values",
     judge: (state, config) =>
       cutoverIsUnderWay(state)
         ? notApplicable("the cutover is in progress")
@@ -164,7 +164,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the image in the StatefulSet's template and server.image.tag in the Helm values, compared with the running version",
     judge: (state) => {
       const expected = "an image of the running version";
@@ -200,7 +200,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "server.image.tag and the chart's version in the release",
+    examines: "server.image.tag and the chart's version in the release",
     judge: (state) => {
       const expected = "a full version in server.image.tag, or an exact chart version";
       return judgeExisting(state.release, "the release", expected, ({ chart, chartVersion }) => {

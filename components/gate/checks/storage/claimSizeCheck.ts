@@ -30,7 +30,7 @@ export const claimSizeCheck: Check = {
   severity: "warn",
   waivable: true,
   followersOnly: true,
-  observe:
+  examines:
     "the request and the capacity of the first server's claims, compared with the StatefulSet's claim templates",
   judge: withFollowersDue((state, config) => {
     const grown = (valueOr(state.statefulSet, undefined)?.claimTemplates ?? []).flatMap((template) => {

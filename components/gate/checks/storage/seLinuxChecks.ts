@@ -42,7 +42,7 @@ export const seLinuxChecks: readonly Check[] = [
     id: "selinux-level",
     stage: "backup",
     severity: "warn",
-    observe: "seLinuxOptions.level of the server's pod and its template, if its nodes may enforce SELinux",
+    examines: "seLinuxOptions.level of the server's pod and its template, if its nodes may enforce SELinux",
     judge: (state, config) => judgeLevel(state, config, SELINUX),
     remedy: (config, now, state) => [
       ...shareLevel(config, state),
@@ -56,7 +56,7 @@ export const seLinuxChecks: readonly Check[] = [
     id: "selinux-enforced",
     stage: "every",
     severity: "block",
-    observe: "seLinuxOptions.level of the server's pod and its template, if its nodes run Bottlerocket",
+    examines: "seLinuxOptions.level of the server's pod and its template, if its nodes run Bottlerocket",
     judge: (state, config) =>
       migrationHasBegun(state) || (state.method.fromFileStorage && isDataMigrated(state))
         ? notApplicable("the cutover has begun")

@@ -32,7 +32,7 @@ export const unsealerChecks: readonly Check[] = [
     hazard: { ids: ["I3"], loss: "a server that restarts may stay sealed" },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the addresses in workloads, hooks and sidecars that unseal the server, in every namespace that you may read",
     judge: judgeUnsealers,
     remedy: (config, _now, state) => unsealerRemedy(config, state),
@@ -47,7 +47,7 @@ export const unsealerChecks: readonly Check[] = [
     severity: "warn",
     waivable: true,
     followersOnly: true,
-    observe:
+    examines:
       "the addresses in workloads and hooks that initialise the server, also in finished and suspended ones",
     judge: (state, config) => {
       const expected = `nothing that can initialise another pod than ${config.release}-0`;
@@ -78,7 +78,7 @@ export const unsealerChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "running Jobs and CronJobs in the namespace that initialise a server",
+    examines: "running Jobs and CronJobs in the namespace that initialise a server",
     judge: (state, config) => {
       const expected = "no running Job and no CronJob that can initialise a server";
       return judgeObserved(state.unsealers, expected, ({ jobsUnread }) =>

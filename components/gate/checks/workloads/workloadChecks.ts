@@ -15,7 +15,7 @@ export const workloadChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "running Jobs in the namespace that this program did not create",
+    examines: "running Jobs in the namespace that this program did not create",
     judge: (state, { namespace }) => {
       const expected = "no running Job other than this program's";
       if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
@@ -44,7 +44,7 @@ export const workloadChecks: readonly Check[] = [
     hazard: { ids: ["F22", "I24"], loss: "a CronJob starts during the outage" },
     severity: "warn",
     waivable: true,
-    observe: "CronJobs in the namespace",
+    examines: "CronJobs in the namespace",
     judge: ({ cronJobs }) => {
       const expected = "any CronJobs, because stage cutover suspends them and stage land resumes them";
       return judgeObserved(cronJobs, expected, (list) => {
@@ -63,7 +63,7 @@ export const workloadChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "PushSecrets of External Secrets",
+    examines: "PushSecrets of External Secrets",
     judge: ({ pushSecrets }) => {
       const expected = "no PushSecret with a refresh interval";
       return judgeObserved(pushSecrets, expected, (names) => failIfAny(names, "none", expected));
@@ -80,7 +80,7 @@ export const workloadChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "mutating webhooks that intercept pod updates",
+    examines: "mutating webhooks that intercept pod updates",
     judge: ({ podWebhooks }) => {
       const expected = "no mutating webhook on UPDATE of pods";
       return judgeObserved(podWebhooks, expected, (hooks) =>
@@ -105,7 +105,7 @@ export const workloadChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "ResourceQuotas of the namespace that are used up",
+    examines: "ResourceQuotas of the namespace that are used up",
     judge: ({ quotas }) => {
       const expected = "no quota of the namespace is used up";
       return judgeObserved(quotas, expected, (all) =>

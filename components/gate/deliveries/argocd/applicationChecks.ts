@@ -30,7 +30,7 @@ export const applicationChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the ApplicationSet or parent Application that creates the server's Argo CD Application",
+    examines: "the ApplicationSet or parent Application that creates the server's Argo CD Application",
     judge: beforePause(
       "nothing switches the Application's automatic sync on again",
       ({ name, putBackBy }, expected) =>
@@ -50,7 +50,7 @@ export const applicationChecks: readonly Check[] = [
     hazard: { ids: ["F107"], loss: "the Helm values for Raft have no effect, or only a part of them has" },
     severity: "block",
     waivable: false,
-    observe: "helm.parameters and helm.fileParameters of the server's Argo CD Application",
+    examines: "helm.parameters and helm.fileParameters of the server's Argo CD Application",
     judge: beforePause(
       "no Helm parameter sets a value that the migration changes",
       ({ parameters }, expected) =>
@@ -73,7 +73,7 @@ export const applicationChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the conditions of the server's Argo CD Application, and the sync status of the server's objects",
     judge: beforePause(
       "Argo CD reports the server's objects as Synced",
@@ -98,7 +98,7 @@ export const applicationChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the sync windows of the Argo CD AppProject",
+    examines: "the sync windows of the Argo CD AppProject",
     judge: beforePause("every sync window of the Application allows manual syncs", ({ windows }, expected) =>
       failIfAny(windows, "no window blocks manual syncs", expected),
     ),
@@ -112,7 +112,7 @@ export const applicationChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     alsoRollback: true,
-    observe: "the sync policy and the last operation of the paused Argo CD Application",
+    examines: "the sync policy and the last operation of the paused Argo CD Application",
     judge: untilVerified("no sync by anyone else until stage land", (view, expected) => {
       if (!view.isPaused) return notApplicable("the Application is not paused");
       return view.broken === undefined

@@ -21,7 +21,7 @@ export const argoChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "Argo CD Applications with objects in OpenBao's namespace, and spec.syncPolicy.automated",
+    examines: "Argo CD Applications with objects in OpenBao's namespace, and spec.syncPolicy.automated",
     judge: (state, config) => {
       if (deliveryOf(config).userAppliesValues)
         return notApplicable("check argo-sync covers the Application that applies the server");
@@ -67,7 +67,7 @@ export const argoChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     alsoRollback: true,
-    observe:
+    examines:
       "the Argo CD Application that applies the server, and the ApplicationSet or Application that creates it",
     judge: (state, config) => {
       const expected =

@@ -25,7 +25,7 @@ export const fieldChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     alsoRollback: true,
-    observe:
+    examines:
       "the owners (metadata.managedFields) of each HelmRelease field that this program writes. Once this program has suspended the HelmRelease, they are compared with the owners that it recorded at that time",
     judge: withFlux((state, config) => {
       const expected =
@@ -56,7 +56,7 @@ export const fieldChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "whether the HelmRelease in Git sets spec.suspend: false, according to metadata.managedFields",
+    examines: "whether the HelmRelease in Git sets spec.suspend: false, according to metadata.managedFields",
     judge: withFlux(({ release }) => {
       const expected = "Git does not set spec.suspend to false";
       return judgeExisting(release, "the release", expected, ({ resumedByGit, pausedByUs }) => {
@@ -78,7 +78,7 @@ export const fieldChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "a dry run of the patch that suspends the HelmRelease and turns off Flux's remediation, and whether the API server alters that patch",
     judge: withFlux((state) => {
       const expected = "the patch that suspends the HelmRelease is admitted unchanged";

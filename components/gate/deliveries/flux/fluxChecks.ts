@@ -27,7 +27,7 @@ export const fluxChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the chain of Flux Kustomizations and ResourceSets that own the HelmRelease",
+    examines: "the chain of Flux Kustomizations and ResourceSets that own the HelmRelease",
     judge: withFlux(({ owners }) => {
       const expected =
         "every Kustomization or ResourceSet that owns the HelmRelease, according to its labels, exists";
@@ -88,7 +88,7 @@ export const fluxChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["git-landing"],
-    observe: "whether a ResourceSet applies the HelmRelease, whether it is disabled, and the config key git",
+    examines: "whether a ResourceSet applies the HelmRelease, whether it is disabled, and the config key git",
     judge: withFlux(({ owners }, { git }) => {
       const expected =
         "a ResourceSet that is enabled, and no config key git, if the HelmRelease is in its template";
@@ -119,7 +119,7 @@ export const fluxChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "Kustomizations that depend on the one that will be suspended, and have the same source",
+    examines: "Kustomizations that depend on the one that will be suspended, and have the same source",
     judge: withFlux(({ dependents }) => {
       const expected = "no Kustomization depends on the one that will be suspended";
       return judgeObserved(dependents, expected, (names) => failIfAny(names, "none", expected));
@@ -137,7 +137,7 @@ export const fluxChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "upgrade and install remediation of the HelmRelease",
+    examines: "upgrade and install remediation of the HelmRelease",
     judge: withFlux(({ release }) => {
       const expected =
         "a remediation strategy that rolls a failed upgrade back and does not uninstall it (the program turns remediation off during the migration)";
@@ -159,7 +159,7 @@ export const fluxChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "spec.upgrade.preserveValues of the HelmRelease",
+    examines: "spec.upgrade.preserveValues of the HelmRelease",
     judge: withFlux(({ release }) => {
       const expected = "preserveValues is not set, so that Helm drops values that are removed";
       return judgeExisting(release, "the release", expected, ({ preservesValues }) =>

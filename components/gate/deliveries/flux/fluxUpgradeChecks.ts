@@ -28,7 +28,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the HelmReleases in spec.dependsOn of the HelmRelease, and the chart that Flux has fetched for it",
     judge: withFlux((state) => {
       const expected = "the HelmRelease's dependencies and its chart are ready";
@@ -64,7 +64,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the ServiceAccount that Flux uses to apply the release, and LocalSubjectAccessReviews for the permissions that Helm needs",
     judge: withFlux(({ fluxAccount }) => {
       const expected = "a ServiceAccount with all permissions that the upgrade to Raft and a rollback need";
@@ -97,7 +97,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
+    examines: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
     judge: withFlux(({ release }, config) => {
       const expected = "readable valuesFrom objects that set neither server.standalone nor server.ha";
       return judgeExisting(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
@@ -123,7 +123,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the entries of spec.valuesFrom that have a targetPath, because they can override spec.values",
+    examines: "the entries of spec.valuesFrom that have a targetPath, because they can override spec.values",
     judge: withFlux((state) => {
       const expected = "no targetPath that overrides a value which the migration changes";
       if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
@@ -143,7 +143,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "the objects of the Helm release that do not come from OpenBao's chart, if that chart is a dependency of a parent chart",
     judge: ({ otherParts }) => {
       const expected =

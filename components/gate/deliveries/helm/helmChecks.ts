@@ -23,7 +23,7 @@ export const helmChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: ["live-edits"],
-    observe:
+    examines:
       "the Helm revisions of the release since this program paused it for the cutover, and who created them",
     judge: (state, config) => {
       const expected = "no Helm upgrade by anyone else until stage land";
@@ -49,7 +49,7 @@ export const helmChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the output of `helm upgrade --dry-run=server` with the recorded chart and values, compared with the recorded manifest",
     judge: ({ helm: helmView, release }, config) => {
       if (deliveryOf(config).upgradedRelease === undefined)

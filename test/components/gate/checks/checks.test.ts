@@ -131,7 +131,7 @@ describe("gate checks", () => {
     for (const check of checks) {
       assert.match(check.id, /^[a-z]+(-[a-z0-9]+)*$/);
       assert.ok(check.hazard.ids.length > 0 && check.hazard.loss !== "", check.id);
-      assert.ok(check.remedy !== "" && check.observe !== "", check.id);
+      assert.ok(check.remedy !== "" && check.examines !== "", check.id);
     }
   });
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { runJob, startJob } from "../../../../components/jobs/nodeJob";
-import { waitForCopyPod } from "../../../../components/server/copyServer";
+import { waitForTestServerPod } from "../../../../components/server/testServerPod";
 import { reseedJobs } from "../../../../components/steps/cutover/reseedJobs";
 import { networkProbe } from "../../../../components/steps/network/networkProbe";
 import { runPhases } from "../../../../components/steps/runStep";
@@ -73,7 +73,7 @@ describe("a pod of this program that does not start (F37, F59)", () => {
   it("is reported if it is a test server", async () => {
     const ctx = jobsHang("FailedCreate").with(SHORT);
     await startJob(ctx, JOB);
-    await assert.rejects(waitForCopyPod(ctx, JOB.name), /FailedCreate: why/);
+    await assert.rejects(waitForTestServerPod(ctx, JOB.name), /FailedCreate: why/);
   });
 
   it("is reported and removed if it would fill a new store", async () => {

@@ -17,7 +17,7 @@ import { waitUntilActive } from "./serverWaits";
  * Waits until the pod of a Job that runs a test server on a copy of the data is running, and returns the
  * pod's name.
  */
-export async function waitForCopyPod(ctx: StepContext, job: string): Promise<string> {
+export async function waitForTestServerPod(ctx: StepContext, job: string): Promise<string> {
   const seconds = ctx.input.podTimeoutSeconds;
   const name = await until<string>(`Job ${job} to create its pod`, seconds, async () => {
     const value = (await podOfJob(ctx, job))?.metadata?.name;

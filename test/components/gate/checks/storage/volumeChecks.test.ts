@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/storageChecks";
+import { COPY_FACTOR, RAFT_FLOOR } from "../../../../../components/gate/checks/storage/volumeChecks";
 import { NONE, RESEED, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import {
   configOf,

@@ -12,7 +12,7 @@ import { selectorMatchesLabels } from "../../../cluster/selector";
 const BEGUN = "the cutover has stopped the old server";
 
 /** Checks where the store is located, and which other pods can access its files. */
-export const storeChecks: readonly Check[] = [
+export const storeLocationChecks: readonly Check[] = [
   // See openbao-helm _helpers.tpl, openbao.volumeclaims; openbao physical/raft/fsm.go.
   {
     id: "store-place",
@@ -33,7 +33,7 @@ export const storeChecks: readonly Check[] = [
       "files-on-volume",
       "volume-users",
     ],
-    observe: "the path in the storage block, compared with the volume mounts of the server's container",
+    examines: "the path in the storage block, compared with the volume mounts of the server's container",
     judge: (state, config) => {
       const { release, replicas } = config;
       const claim = `data-${release}-0`;
@@ -97,7 +97,7 @@ export const storeChecks: readonly Check[] = [
       "plaintext-listener",
       "weak-seal",
     ],
-    observe: "the storage block of a release in standalone mode",
+    examines: "the storage block of a release in standalone mode",
     judge: (state, config) => {
       const expected = "standalone mode for file storage, or server.ha.raft.config for a server on Raft";
       const lacks = valueOr(state.serverConfig, undefined)?.raftLacks;
@@ -122,7 +122,7 @@ export const storeChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "pods that can write to the claim data-<release>-0, other than the server's and those of Jobs",
+    examines: "pods that can write to the claim data-<release>-0, other than the server's and those of Jobs",
     judge: (state, { release }) => {
       const expected = `no other pod that can write to claim data-${release}-0`;
       if (!willStopServer(state))
@@ -148,7 +148,7 @@ export const storeChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe:
+    examines:
       "CronJobs, pods and sidecars that mount claim data-<release>-0, or copy from it with kubectl. Also the annotations of K8up, Velero, Kasten and Stash, and, if you may list them, K8up's Schedules, VolSync's ReplicationSources and the newest Velero Backup",
     judge: (state, { release }) => {
       const expected = "backups that use Raft snapshots, and nothing else that accesses the data volume";

@@ -44,7 +44,7 @@ export const COPY_FACTOR = 2.5;
 export const RAFT_FLOOR = 64 * 1024 ** 2;
 
 /** Checks the servers' volumes, and the StatefulSet fields that could make the Helm upgrade fail. */
-export const storageChecks: readonly Check[] = [
+export const volumeChecks: readonly Check[] = [
   {
     id: "data-claim-bound",
     stage: "backup",
@@ -52,7 +52,7 @@ export const storageChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     explains: ["next-pod-starts"],
-    observe: "the PersistentVolumeClaim data-<release>-0 and its phase",
+    examines: "the PersistentVolumeClaim data-<release>-0 and its phase",
     judge: ({ claims }, { release }) => {
       const name = `data-${release}-0`;
       const expected = `claim ${name} is Bound`;
@@ -80,7 +80,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "spec.shared of the ZFSVolume or LVMVolume behind data-<release>-0, or its StorageClass if that object cannot be read",
     judge: (state, { release }) => {
       if (!state.method.fromFileStorage || isDataMigrated(state))
@@ -110,7 +110,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "the PersistentVolumeClaims data-<release>-N of followers that have no pod yet",
+    examines: "the PersistentVolumeClaims data-<release>-N of followers that have no pod yet",
     judge: (state, config) => {
       const expected = "no data PersistentVolumeClaim for a replica that is not running";
       return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
@@ -162,7 +162,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "reclaim policy of the volume of data-<release>-0",
+    examines: "reclaim policy of the volume of data-<release>-0",
     judge: (state, { release }) => {
       const expected = "the reclaim policy Retain";
       // During the cutover, neither an expired waiver nor an unreadable volume may block the run, because
@@ -209,7 +209,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    observe: "persistentVolumeClaimRetentionPolicy of the StatefulSet",
+    examines: "persistentVolumeClaimRetentionPolicy of the StatefulSet",
     judge: ({ statefulSet }) => {
       const expected = "whenScaled: Retain and whenDeleted: Retain";
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) => {
@@ -234,7 +234,7 @@ export const storageChecks: readonly Check[] = [
     severity: "block",
     waivable: false,
     followersOnly: true,
-    observe: "the StorageClass of each volumeClaimTemplate",
+    examines: "the StorageClass of each volumeClaimTemplate",
     judge: withFollowersDue(({ statefulSet, storageClasses, claims }) => {
       const expected =
         "every volumeClaimTemplate names a StorageClass that exists, or there is a default one";
@@ -267,7 +267,8 @@ export const storageChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
-    observe: "the Available PersistentVolumes, if a claim template's StorageClass does not provision volumes",
+    examines:
+      "the Available PersistentVolumes, if a claim template's StorageClass does not provision volumes",
     judge: withFollowersDue((state, { release, replicas }) => {
       const expected = "a free volume for each claim of each follower, accessible from that follower's node";
       const set = valueOr(state.statefulSet, undefined);
@@ -309,7 +310,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe:
+    examines:
       "the StatefulSet's claim templates, pod management policy and Service name, compared with the Helm values",
     judge: ({ release, statefulSet }, config) => {
       const expected = "Helm values that match the StatefulSet's immutable fields";
@@ -350,7 +351,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    observe: "the kubelet's usage statistics for the claim data-<release>-0",
+    examines: "the kubelet's usage statistics for the claim data-<release>-0",
     judge: (state, { release }) => {
       const copies = state.method.fromFileStorage;
       const expected = copies
@@ -400,7 +401,7 @@ export const storageChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    observe: "the kubelet's usage statistics for the audit volumes",
+    examines: "the kubelet's usage statistics for the audit volumes",
     judge: ({ volumeUse, claims, pods }) => {
       const expected = "at least 10 % free on every audit volume";
       return judgeObserved(claims, expected, (list) => {
