@@ -11,7 +11,7 @@ import { statusCommand } from "./statusCommand";
 import { INTERRUPTED, Interrupted, print, printError, type Command } from "./terminal";
 import { protectProject } from "./protectProject";
 
-const COMMANDS: Readonly<Record<string, Command>> = {
+export const COMMANDS: Readonly<Record<string, Command>> = {
   init: initCommand,
   status: statusCommand,
   stage: stageCommand,
@@ -23,7 +23,7 @@ const COMMANDS: Readonly<Record<string, Command>> = {
   report: reportCommand,
 };
 
-const USAGE = `npx openbao-raft-migration COMMAND   (in a checkout: npm run COMMAND --)
+export const USAGE = `npx openbao-raft-migration COMMAND   (in a checkout: npm run COMMAND --)
   init                finds your OpenBao, and creates a Pulumi project for it
   status STACK        shows the state of the migration, and the next command
   stage STACK STAGE   previews, asks, and runs the stages up to STAGE

@@ -23,10 +23,13 @@ Exit code: 0 verified, 10 refused, 11 timed out, 1 failed`;
 
 const IMAGE = /^\w[-\w./:]{0,254}(?::\w[-\w.]{0,127}|@sha256:[0-9a-f]{64})$/;
 
+const OPTIONS = { image: { type: "string" } } as const;
+
 export const snapshotCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const { values, positionals } = parseArguments(args, { image: { type: "string" } }, USAGE);
+    const { values, positionals } = parseArguments(args, OPTIONS, USAGE);
     const [[name, file, ...more], { image }] = [positionals, values];
     const stack = stackName([name, ...more], USAGE);
     if (file === undefined || !localPath.safeParse(file).success)

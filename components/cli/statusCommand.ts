@@ -27,10 +27,13 @@ const USAGE = `npm run status -- STACK [--json]
           npm's own output)
 Exit code: 0 OpenBao is available, 12 OpenBao is NOT available, 1 unknown`;
 
+const OPTIONS = { json: { type: "boolean" } } as const;
+
 export const statusCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const { values, positionals } = parseArguments(args, { json: { type: "boolean" } }, USAGE);
+    const { values, positionals } = parseArguments(args, OPTIONS, USAGE);
     const status = await liveStatus(process.cwd(), stackName(positionals, USAGE));
     print(values.json ? statusJson(status) : statusLines(status, paintFor(process.stdout)).join("\n"));
     const { served } = status.clients;

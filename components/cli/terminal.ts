@@ -5,7 +5,10 @@ import { parseArgs, styleText, type ParseArgsConfig } from "node:util";
 import type { Paint } from "../text/prose";
 
 export interface Command {
+  /** The text of `--help`, which is also the command's section in docs/commands.md. */
   readonly usage: string;
+  /** The options that `run` parses. A test requires that `usage` describes exactly these. */
+  readonly options: NonNullable<ParseArgsConfig["options"]>;
   /**
    * Runs the command with its arguments.
    * @returns the exit code

@@ -16,7 +16,7 @@ import { combinationProblems } from "./optionRules";
 
 const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
 
-const FLAGS = {
+export const FLAGS = {
   like: { type: "string" },
   keys: { type: "string", default: "1000" },
   seed: { type: "string", default: "1" },

@@ -62,7 +62,8 @@ export const USAGE = `npm run rehearse -- [options]
   --around        the HelmRelease installs a wrapper chart that has OpenBao's chart as a dependency
   --sops          with --carry reseed: keep the new keys in Git, encrypted by SOPS (builds sops once: 10 minutes)
   --keep          keep the kind cluster at the end (default: remove it; after a failure, ask first)
-  --down          at the end, remove the cluster that the rehearsal built itself (default: leave it running)`;
+  --down          at the end, remove the cluster that the rehearsal built itself (default: leave it running)
+Exit code: 0 passed, 1 failed, 130 interrupted`;
 
 /** Follows an invalid option. The whole help would push the error off the screen. */
 export const HELP_HINT = "Nothing was started. To list all options, add --help.";

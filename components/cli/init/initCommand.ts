@@ -67,7 +67,8 @@ const USAGE = `npm run init -- [options]
                      that Git ignores, so that no command asks for it
   --trust-settings   also adopts those stored settings of a migration that
                      give up a protection, such as waivers, or choose an image
-  --stack NAME       the name of the Pulumi stack; default: prod`;
+  --stack NAME       the name of the Pulumi stack; default: prod
+Exit code: 0 done, 1 failed`;
 
 const TEXT = { type: "string" } as const;
 const FLAGS = {
@@ -81,6 +82,7 @@ const FLAGS = {
   stack: TEXT,
 };
 const SWITCHES = { "save-passphrase": { type: "boolean" }, "trust-settings": { type: "boolean" } } as const;
+const OPTIONS = { ...FLAGS, ...SWITCHES };
 type Flags = { readonly [Name in keyof typeof FLAGS]?: string };
 
 const SEARCH_MS = 5_000;
@@ -91,8 +93,9 @@ const KEY_FILE_HINT: Advice = {
 
 export const initCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const { values: flags, positionals } = parseArguments(args, { ...FLAGS, ...SWITCHES }, USAGE);
+    const { values: flags, positionals } = parseArguments(args, OPTIONS, USAGE);
     const stack = stackName([flags.stack ?? "prod", ...positionals], USAGE);
     const folder = process.cwd();
     const { config, given } = validateFlags(flags);

@@ -20,12 +20,16 @@ const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)
   Writes a report of the migration, report-STACK.html and report-STACK.md,
   from the journal in the cluster.
-  --out FOLDER  where to write the two files; default: this folder`;
+  --out FOLDER  where to write the two files; default: this folder
+Exit code: 0 written, 1 failed`;
+
+const OPTIONS = { out: { type: "string" } } as const;
 
 export const reportCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const { values, positionals } = parseArguments(args, { out: { type: "string" } }, USAGE);
+    const { values, positionals } = parseArguments(args, OPTIONS, USAGE);
     print(await writeReport(process.cwd(), stackName(positionals, USAGE), values.out ?? process.cwd()));
     return 0;
   },

@@ -22,6 +22,9 @@ const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes]
   --verbose         shows Pulumi's own output, and lists every check
 Exit code: 0 done, 10 refused and nothing was changed, 1 failed`;
 
+const SWITCH = { type: "boolean", default: false } as const;
+const OPTIONS = { "one-node": SWITCH, "discard-writes": SWITCH, yes: SWITCH, verbose: SWITCH };
+
 export interface RollbackArguments {
   readonly stack: string;
   readonly mode: RollbackMode;
@@ -31,6 +34,7 @@ export interface RollbackArguments {
 
 export const rollbackCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   run(args) {
     const request = parseRollbackArguments(args);
     const io = createStageIo("rollback", { ...request, json: false });
@@ -45,9 +49,7 @@ export const rollbackCommand: Command = {
  * @throws Error with the usage text if they are invalid
  */
 export function parseRollbackArguments(args: readonly string[]): RollbackArguments {
-  const flag = { type: "boolean", default: false } as const;
-  const options = { "one-node": flag, "discard-writes": flag, yes: flag, verbose: flag };
-  const { values, positionals } = parseArguments(args, options, USAGE);
+  const { values, positionals } = parseArguments(args, OPTIONS, USAGE);
   const [mode = "keep-writes", other] = (["one-node", "discard-writes"] as const).filter(
     (one) => values[one],
   );

@@ -32,10 +32,13 @@ const USAGE = `npm run repair -- STACK
   a restart. If it was interrupted, run it again.
 Exit code: 0 done, 10 refused, 11 timed out, 1 failed`;
 
+const OPTIONS = {} as const;
+
 export const repairCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const stack = stackName(parseArguments(args, {}, USAGE).positionals, USAGE);
+    const stack = stackName(parseArguments(args, OPTIONS, USAGE).positionals, USAGE);
     const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "delivery", "replicas", "carry"]);
     const words = { title: "Repair of", failure: "The repair has stopped" };
     return runOnCluster(

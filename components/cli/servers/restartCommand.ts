@@ -54,10 +54,13 @@ export interface RestartIo {
   readonly signal?: AbortSignal;
 }
 
+const OPTIONS = { yes: { type: "boolean" } } as const;
+
 export const restartCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const { values, positionals } = parseArguments(args, { yes: { type: "boolean" } }, USAGE);
+    const { values, positionals } = parseArguments(args, OPTIONS, USAGE);
     const stack = stackName(positionals, USAGE);
     const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "tokenFile"]);
     const words = { title: "Restart of", failure: "The restart has stopped" };

@@ -19,10 +19,13 @@ const USAGE = `npm run unseal -- STACK
   neither an OpenBao token nor the stack's passphrase.
 Exit code: 0 all are unsealed, 10 refused, 11 timed out, 1 failed`;
 
+const OPTIONS = {} as const;
+
 export const unsealCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   async run(args) {
-    const stack = stackName(parseArguments(args, {}, USAGE).positionals, USAGE);
+    const stack = stackName(parseArguments(args, OPTIONS, USAGE).positionals, USAGE);
     const config = { ...stackConfig(process.cwd(), stack, UNSEAL_KEYS), tokenFile: undefined };
     const words = { title: "Unsealing", failure: "The unsealing has stopped" };
     return runOnCluster({ stack, config, step: "unseal-command", ...words, wayOut }, unseal);

@@ -31,9 +31,13 @@ export const USAGE =
   "             if the cutover fails after the server has stopped and before it\n" +
   "             is unsealed on Raft, rolls back at once, and loses no write\n" +
   "  With --yes or --json, or without a terminal, the config key stage is never\n" +
-  "  changed, and STAGE must match it.";
+  "  changed, and STAGE must match it.\n" +
+  "Exit code: 0 done, 10 refused by a check or not confirmed, 1 failed,\n" +
+  "  interrupted, or waiting for your Helm values or your merge";
 
-const FLAGS = ["--yes", "--json", "--verbose", "--undo-on-failure"];
+const SWITCH = { type: "boolean" } as const;
+export const OPTIONS = { yes: SWITCH, json: SWITCH, verbose: SWITCH, "undo-on-failure": SWITCH };
+const FLAGS = Object.keys(OPTIONS).map((name) => `--${name}`);
 
 /**
  * Parses the arguments of the `stage` command.

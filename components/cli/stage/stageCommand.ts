@@ -15,7 +15,7 @@ import { PulumiLog, runOnScreen, runPulumi, type PulumiHooks, type PulumiResult 
 import { helpLines, Progress, screenLines, type ProgressOutput } from "./progress";
 import { createProgressOutput } from "./progressOutput";
 import { runMultiStage } from "./multiStageRun";
-import { parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
+import { OPTIONS, parseStageArguments, USAGE, type StageArguments } from "./stageArguments";
 import { PLANS, type StageIo } from "./stageRun";
 import { TerminalWatch } from "./closedTerminal";
 import {
@@ -42,6 +42,7 @@ const LOGS = ".pulumi-logs";
 
 export const stageCommand: Command = {
   usage: USAGE,
+  options: OPTIONS,
   run(args) {
     const request = parseStageArguments(args);
     const all = { ...request, verbose: isVerbose(request.verbose) };
