@@ -1,4 +1,4 @@
-// The fixed list of what `npm test` runs. Each part is a process, whose tests are counted by mocha's summary.
+// The fixed list of what `npm test` and `npm run check` run. Each part is a process, whose tests are counted by mocha's summary.
 import { SCENARIOS } from "./e2e/scenarios";
 import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes";
 
@@ -31,12 +31,23 @@ export const UNIT_TESTS: Part = {
   command: ["node_modules/.bin/mocha", ...(process.env[NO_SKIPS] === "1" ? ["--forbid-pending"] : [])],
 };
 
-/** These run beside the unit tests, one after another. */
-export const STATIC_CHECKS: readonly Part[] = ["typecheck", "lint", "format"].map((name): Part => ({
-  name,
-  from: "",
-  command: ["npm", "run", "-s", name],
-}));
+const CACHE = "node_modules/.cache/check";
+
+/** The npm scripts that check the sources, each with the options that make it skip unchanged files. Prettier always does. */
+const SKIP_UNCHANGED = {
+  typecheck: ["--incremental", "--tsBuildInfoFile", `${CACHE}/tsc`],
+  lint: ["--cache", "--cache-strategy", "content", "--cache-location", `${CACHE}/eslint`],
+  format: [],
+};
+
+/** Returns the checks of `npm run check`. CI runs them with the tests, so that its last line counts them. */
+export function staticChecks(files: "all" | "changed"): Part[] {
+  return Object.entries(SKIP_UNCHANGED).map(([name, options]) => ({
+    name,
+    from: "--long",
+    command: ["npm", "run", "-s", name, "--", ...(files === "changed" ? options : [])],
+  }));
+}
 
 /** These need no cluster, and use the time in which a migration waits. */
 export const WITHOUT_CLUSTER: readonly Part[] = [

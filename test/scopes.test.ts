@@ -1,16 +1,18 @@
 import assert from "node:assert/strict";
-import { ON_A_CLUSTER, STATIC_CHECKS, UNIT_TESTS, WITHOUT_CLUSTER } from "./parts";
+import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER } from "./parts";
 import { leftOutLines, runsIn, type Scope } from "./scopes";
 
 describe("the scopes of npm test", () => {
   const partsOf = (scope: Scope) =>
-    [UNIT_TESTS, ...STATIC_CHECKS, ...WITHOUT_CLUSTER, ...ON_A_CLUSTER]
+    [UNIT_TESTS, ...staticChecks("all"), ...WITHOUT_CLUSTER, ...ON_A_CLUSTER]
       .filter(({ from }) => runsIn(from, scope))
       .map(({ name }) => name);
   const optionsLeftOut = (scope: Scope) => leftOutLines(scope).join("\n").match(/--\w+/g);
 
-  it("need neither a tool nor the cluster without an option", () =>
-    assert.deepEqual(partsOf(""), ["unit", "typecheck", "lint", "format"]));
+  it("need neither a tool nor the cluster without an option", () => assert.deepEqual(partsOf(""), ["unit"]));
+
+  it("check the types, lint and format in CI", () =>
+    assert.deepEqual(partsOf("--long").slice(0, 4), ["unit", "typecheck", "lint", "format"]));
 
   it("add one migration with --cluster", () =>
     assert.deepEqual(partsOf("--cluster"), [...partsOf(""), "cluster", "flux-killed"]));

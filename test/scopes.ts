@@ -12,7 +12,7 @@ export function runsIn(from: Scope, scope = process.env[SCOPE] ?? "--all"): bool
 
 const ADDED_BY: Readonly<Record<Exclude<Scope, "">, string>> = {
   "--cluster": "a whole migration on a real cluster",
-  "--long": "also a rollback, the installed package, and the contract and mutation tests",
+  "--long": "also a rollback, the installed package, contract and mutation tests, and format, lint and types",
   "--all": "also every other scenario",
 };
 

@@ -35,4 +35,4 @@ jobs:
           shellcheck --version
           GOBIN="$RUNNER_TEMP/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
           echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
-      - run: npm test
+      - run: npm run check -- --all

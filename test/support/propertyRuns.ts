@@ -1,6 +1,6 @@
 /**
- * How many cases a property is tried on: all of them in `npm test`, a tenth in `npm run check`. They are
- * the same cases each time; PROPERTY_SEED=NUMBER gives others.
+ * How many cases a property is tried on: all of them in `npm test`, a tenth in `npm run check` without --all.
+ * They are the same cases each time; PROPERTY_SEED=NUMBER gives others.
  * @param full the number that `npm test` tries
  */
 export function propertyRuns(full: number): { numRuns: number; seed: number } {
