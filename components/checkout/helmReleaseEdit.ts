@@ -14,10 +14,12 @@ import {
   type DescribedRelease,
   type KnownVariables,
 } from "./releaseDocument";
-import { plain, start, valueAt, yamlFile } from "./yamlFile";
+import { plain, start, yamlFile } from "./yamlFile";
 import { yamlEdit, type YamlEdit } from "./yamlEdit";
 import { merged } from "../release/values/mergeValues";
 import { removeStandaloneConfig } from "./unusedConfig";
+import { enablesRaft } from "../chart/modes";
+import { pathOf, valueIn, VALUES } from "../chart/values";
 
 /** The Raft settings to write into the HelmRelease in Git. */
 export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, KnownVariables {
@@ -25,7 +27,7 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
   readonly file: string;
   readonly replicas: number;
   /**
-   * The live release's `server.ha.raft.config`. It is written if the file relies on the chart's default
+   * The live release's server config for Raft. It is written if the file relies on the chart's default
    * config. @default such a file is refused
    */
   readonly runningConfig?: string | object | undefined;
@@ -36,8 +38,6 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
   /** The Flux variable that contains the replica count. @default none: the number itself is written */
   readonly replicasVariable?: string;
 }
-
-const HA = ["server", "ha"];
 
 /**
  * Returns the file's content with the Helm values switched to Raft. The rest of the file is preserved byte
@@ -55,22 +55,22 @@ export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions)
   const edits = wasRaft
     ? replicaEdits(values, options)
     : [
-        scalarEdit(["server", "standalone", "enabled"], false),
-        scalarEdit([...HA, "enabled"], true),
+        scalarEdit(VALUES.standaloneEnabled, false),
+        scalarEdit(VALUES.haEnabled, true),
         ...replicaEdits(values, options),
-        scalarEdit([...HA, "raft", "enabled"], true),
-        scalarEdit([...HA, "raft", "setNodeId"], true),
+        scalarEdit(VALUES.raftEnabled, true),
+        scalarEdit(VALUES.setNodeId, true),
         ...configEdits(values, options, line),
       ];
   const valuesPrefix = valuesPath(options);
-  const services = (options.serviceValues ?? []).map((name) => scalarEdit(name.split("."), false));
+  const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
   const placed = [...edits, ...services].map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
   const edited = yamlEdit(source, options.file, index, placed);
   return wasRaft ? edited : removeStandaloneConfig(edited, options.file, index, valuesPrefix);
 }
 
-function scalarEdit(path: string[], value: boolean | number | string): YamlEdit {
-  return { path, value };
+function scalarEdit(name: string, value: boolean | number | string): YamlEdit {
+  return { path: pathOf(name), value };
 }
 
 /**
@@ -78,9 +78,8 @@ function scalarEdit(path: string[], value: boolean | number | string): YamlEdit 
  * without quotes, because the chart only accepts a number.
  */
 function replicaEdits(values: object, options: HelmReleaseEditOptions): YamlEdit[] {
-  const path = [...HA, "replicas"];
   const name = options.replicasVariable;
-  if (name === undefined) return [scalarEdit(path, options.replicas)];
+  if (name === undefined) return [scalarEdit(VALUES.replicas, options.replicas)];
   if (!isVariableName(name)) {
     throw refusal(
       `replicasVariable ${JSON.stringify(name)}`,
@@ -88,13 +87,13 @@ function replicaEdits(values: object, options: HelmReleaseEditOptions): YamlEdit
       'Use only letters, digits and _ in "openbao-migration:git.replicasVariable"',
     );
   }
-  const present = valueAt(values, ["server", "ha", "replicas"]);
+  const present = valueIn(values, VALUES.replicas);
   const refers = typeof present === "string" && new RegExp(`^\\$\\{${name}(:[=-]\\d+)?\\}$`).test(present);
-  return refers ? [] : [scalarEdit(path, `\${${name}:=1}`)];
+  return refers ? [] : [scalarEdit(VALUES.replicas, `\${${name}:=1}`)];
 }
 
 function configEdits(values: object, options: HelmReleaseEditOptions, line: string): YamlEdit[] {
-  const present = valueAt(values, ["server", "ha", "raft", "config"]);
+  const present = valueIn(values, VALUES.raftConfig);
   const source = standaloneConfig(values);
   if (source === undefined && isRaft(present)) return [];
   const { runningConfig } = options;
@@ -105,7 +104,7 @@ function configEdits(values: object, options: HelmReleaseEditOptions, line: stri
   };
   const value =
     source === undefined ? requireRunningConfig(options, line) : chartConfig(source, values, asRunning);
-  return [{ path: [...HA, "raft", "config"], value }];
+  return [{ path: pathOf(VALUES.raftConfig), value }];
 }
 
 /**
@@ -117,7 +116,7 @@ function requireRunningConfig({ runningConfig }: HelmReleaseEditOptions, line: s
     throw refusal(
       line,
       "the server's config is neither in this file nor in the live release, so there is nothing to write for Raft",
-      "Write the server's config into this file as server.standalone.config, and commit it",
+      `Write the server's config into this file as ${VALUES.standaloneConfig}, and commit it`,
     );
   }
   if (!containsCredential(runningConfig)) return runningConfig;
@@ -129,10 +128,7 @@ function requireRunningConfig({ runningConfig }: HelmReleaseEditOptions, line: s
 }
 
 function selectsRaft(values: object): boolean {
-  const on = (path: string[]): boolean => valueAt(values, ["server", "ha", ...path]) === true;
-  return (
-    on(["enabled"]) && on(["raft", "enabled"]) && isRaft(valueAt(values, ["server", "ha", "raft", "config"]))
-  );
+  return enablesRaft(values) && isRaft(valueIn(values, VALUES.raftConfig));
 }
 
 function isRaft(config: unknown): boolean {

@@ -108,7 +108,7 @@ export interface LandPlan extends ReleaseFiles {
    */
   readonly replicaFloor?: string;
   /**
-   * The live release's `server.ha.raft.config`. It is written if the file relies on the chart's default
+   * The live release's server config for Raft. It is written if the file relies on the chart's default
    * config. @default such a file is refused
    */
   readonly runningConfig?: string | object | undefined;

@@ -2,12 +2,7 @@
 // and not derived from the file again, because Argo CD reports any difference in the rendered config as OutOfSync.
 import { isDeepStrictEqual } from "node:util";
 import { isMap } from "../cluster/fields";
-import {
-  containsCredential,
-  haRaftConfig,
-  OWNED_VALUES,
-  standaloneConfig,
-} from "../openbao/config/targetValues";
+import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/config/targetValues";
 import type { ValuesOverride } from "../release/landing";
 import { refusal } from "../run/landRefusal";
 import { onlyDocument } from "./releaseDocument";
@@ -15,6 +10,8 @@ import { lineOf, yamlEdit, type YamlPath } from "./yamlEdit";
 import { documentIndex, plain, valueAt, yamlFile, type YamlFile } from "./yamlFile";
 import { SERVICE_VALUES } from "../release/values/serviceValues";
 import { removeStandaloneConfig } from "./unusedConfig";
+import { OWNED_VALUES } from "../chart/modes";
+import { VALUES } from "../chart/values";
 
 /**
  * Returns the content of a Helm values file with the override written into it. The rest of the file is
@@ -64,7 +61,7 @@ function editValues(file: YamlFile, index: number, above: YamlPath, override: Va
   const object = document && plain(document);
   // If the cluster does not show whether the chart is a wrapper, the values that the file already has do.
   const paths = override.valuePaths.map((path) => [...above, ...path]);
-  const root = paths.find((path) => valueAt(object, [...path, "server"]) !== undefined) ?? paths[0]!;
+  const root = paths.find((path) => valueAt(object, [...path, VALUES.server]) !== undefined) ?? paths[0]!;
   const [present, config] = [valueAt(object, root), haRaftConfig(override.values)];
   const isNewConfig = config !== undefined && !isDeepStrictEqual(haRaftConfig(present), config);
   if (isNewConfig && containsCredential(config)) refuseNewCredential(present, lineOf(file, index, root));

@@ -1,19 +1,20 @@
-import { STANDALONE_CONFIG } from "../openbao/config/targetValues";
 import { LandRefusal } from "../run/landRefusal";
 import type { YamlPath } from "./yamlEdit";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 import { yamlRemove } from "./yamlRemove";
+import { pathOf, VALUES } from "../chart/values";
 
 /**
- * Removes `server.standalone.config` from Helm values that have just been switched to Raft, because the chart no
+ * Removes the standalone config from Helm values that have just been switched to Raft, because the chart no
  * longer reads it. It does no harm, so it stays if a template refers to it, or if it cannot be removed safely.
  * @param root the path of OpenBao's values in the document
  */
 export function removeStandaloneConfig(source: string, name: string, index: number, root: YamlPath): string {
-  const path = [...root, ...STANDALONE_CONFIG];
+  const path = [...root, ...pathOf(VALUES.standaloneConfig)];
   const document = yamlFile(source, name).documents[index];
   if (valueAt(document && plain(document), path) === undefined) return source;
-  if (/\.Values\.[\w.]*standalone\.config/.test(source)) return source;
+  const lastKeys = path.slice(-2).join("\\.");
+  if (new RegExp(`\\.Values\\.[\\w.]*${lastKeys}`).test(source)) return source;
   try {
     return yamlRemove(source, name, index, path);
   } catch (error) {

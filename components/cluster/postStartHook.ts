@@ -3,10 +3,6 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { at, textsAt } from "./fields";
 import { lastingContainers, statusOfContainer } from "./serverContainer";
 
-/** The remedy for a hook that waits until the server is unsealed. */
-export const END_THE_HOOK =
-  'A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Correct server.postStart, or the script that it runs, so that the hook ends with "exit 0" after a few attempts, even if the server is still sealed.';
-
 /** Returns the names of the containers whose postStart hook has not begun or has not ended. */
 export function unfinishedHooks(pod: V1Pod): string[] {
   return lastingContainers(pod.spec)

@@ -1,6 +1,7 @@
 import { docsPath, kubectl, setConfig, type Command } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
 import type { ReleaseName } from "./release";
+import { VALUES } from "../chart/values";
 
 /** The parts of messages and remedies whose wording depends on the tool that applies the chart. */
 export interface DeliveryAdvice {
@@ -36,7 +37,7 @@ export interface DeliveryAdvice {
 export const GENERAL_ADVICE: DeliveryAdvice = {
   keepValues: "keep these values where your tool reads the chart's values from",
   restoreStandalone: `The values from before the migration are not recorded, so follow the rollback by hand in ${docsPath("rollback.md")}.`,
-  keepOldVersion: "Set server.image.tag in the Helm values to the version from before the migration.",
+  keepOldVersion: `Set ${VALUES.imageTag} in the Helm values to the version from before the migration.`,
   parentChart: [
     "OpenBao's chart is a dependency of another chart here, so you have to apply the values yourself. Set the delivery to external, and the program shows them:",
     setConfig({ delivery: "external" }),

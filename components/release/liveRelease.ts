@@ -11,9 +11,7 @@ import type { ReleaseName, Release } from "./release";
 import { pauseSecretPath, storedState } from "./pause/pauseSecret";
 import { layerOf, layerPath } from "./values/layers";
 import { configValue } from "../openbao/config/configValue";
-
-/** The Helm values that correspond to a live server on file storage. */
-export const STANDALONE_VALUES = { server: { standalone: { enabled: true } } };
+import { raftValues, STANDALONE_VALUES } from "../chart/modes";
 
 /**
  * Reconstructs the release from its live objects. This is necessary because
@@ -32,12 +30,14 @@ export async function liveRelease(
   ]);
   if (set === undefined || config === undefined) return undefined;
   const rendered = renderedConfig(config);
+  // A StatefulSet that is scaled to zero counts as one desired replica.
+  const replicas = set.spec?.replicas || 1;
   const generation = set.metadata?.generation ?? 0;
   return {
     name,
     values:
       renderedStorage(config) === "raft"
-        ? raftValues(set, haRaftConfig(layerOf(layer)) ?? configValue(rendered))
+        ? raftValues(haRaftConfig(layerOf(layer)) ?? configValue(rendered), replicas)
         : STANDALONE_VALUES,
     chart: chartOf(set),
     ...storedState(pauseSecret, layer),
@@ -62,19 +62,6 @@ export function noServer({ namespace, release }: Pick<ReleaseName, "namespace" |
 export function renderedConfig(config: KubeObject): string {
   const text = (config as { data?: Record<string, string> }).data?.["extraconfig-from-values.hcl"];
   return `${(text ?? "").trim()}\n`;
-}
-
-/**
- * Returns the Helm values that correspond to a live Raft server. A StatefulSet that is scaled to zero counts
- * as one desired replica.
- */
-function raftValues(set: V1StatefulSet, config: string | object): Record<string, unknown> {
-  const ha = {
-    enabled: true,
-    replicas: set.spec?.replicas || 1,
-    raft: { enabled: true, setNodeId: true, config },
-  };
-  return { server: { standalone: { enabled: false }, ha } };
 }
 
 /**

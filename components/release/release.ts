@@ -1,6 +1,7 @@
-import { record } from "../openbao/openBaoStatus";
 import type { Delivery } from "../config/deliveryConfig";
 import type { Remedy } from "../config/remedy";
+import { enablesRaft } from "../chart/modes";
+import { valueIn, VALUES } from "../chart/values";
 
 /**
  * The release that installs the server, as steps and checks see it. Each delivery builds it from its own
@@ -85,18 +86,14 @@ export const PAUSED_ANNOTATION = "openbao-raft-migration/paused";
  */
 export const APPLYING_ANNOTATION = "openbao-raft-migration/applying";
 
-/**
- * Returns true if the Helm values enable `server.ha.raft`. In the chart, that takes precedence over
- * standalone mode.
- */
+/** Returns true if the Helm values enable Raft. In the chart, that takes precedence over standalone mode. */
 export function wantsRaft(release: DesiredValues): boolean {
-  const ha = record(record(effectiveValues(release)["server"])["ha"]);
-  return ha["enabled"] === true && record(ha["raft"])["enabled"] === true;
+  return enablesRaft(effectiveValues(release));
 }
 
-/** Returns `server.ha.replicas` from the Helm values, or undefined if it is not a number. */
+/** Returns the replica count from the Helm values, or undefined if it is not a number. */
 export function wantedReplicas(release: DesiredValues): number | undefined {
-  const replicas = record(record(effectiveValues(release)["server"])["ha"])["replicas"];
+  const replicas = valueIn(effectiveValues(release), VALUES.replicas);
   return typeof replicas === "number" ? replicas : undefined;
 }
 

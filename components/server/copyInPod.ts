@@ -20,6 +20,7 @@ import { CONFIG_KEY, renderedText } from "./renderedConfig";
 import type { ServerState } from "./serverState";
 import { readStatefulSet } from "./serverPods";
 import { removeHolderPod } from "./volumeHolder";
+import { VALUES } from "../chart/values";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
@@ -38,7 +39,7 @@ export async function copyInPodObstacle(
   job: NodeJob,
 ): Promise<string | undefined> {
   if (set.spec?.updateStrategy?.type !== "OnDelete")
-    return "server.updateStrategyType is not OnDelete, the chart's default";
+    return `${VALUES.updateStrategyType} is not OnDelete, the chart's default`;
   // The kubelet counts the copy's work folder against such a limit. Raising it is not safe either: while the old pod
   // exists, no dry run shows whether a quota would admit the new one.
   const { containers = [], initContainers = [] } = withoutCopyContainer(set).spec?.template.spec ?? {};

@@ -7,6 +7,7 @@ import { SERVER_DEFAULT_MULTIPLIER } from "../config/raftClusterConfig";
 import type { Remedy } from "../config/remedy";
 import { field, type ServerConfig } from "../openbao/config/configBlocks";
 import { storageBlock } from "../openbao/config/serverConfig";
+import { VALUES } from "../chart/values";
 
 /** How many seconds of each server's log to read when looking for repeated elections. */
 export const ELECTION_LOG_SECONDS = 600;
@@ -51,8 +52,8 @@ export function repeatedElections({
       : `, and with performance_multiplier ${multiplier} a leader steps down after ${multiplier / 2} s without an answer`;
   const moreCpu =
     cpuLimit === undefined
-      ? "Give the servers more CPU: raise server.resources.requests.cpu in the Helm values, or take load off their nodes."
-      : "Raise or remove server.resources.limits.cpu in the Helm values.";
+      ? `Give the servers more CPU: raise ${VALUES.cpuRequest} in the Helm values, or take load off their nodes.`
+      : `Raise or remove ${VALUES.cpuLimit} in the Helm values.`;
   const isTight = multiplier === undefined || multiplier < SERVER_DEFAULT_MULTIPLIER;
   return {
     cause: `the leader keeps changing: the logs show ${amount(losses, "time")} that a leader lost contact with the other nodes and stepped down. The servers have ${limit}${timing}`,

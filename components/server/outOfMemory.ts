@@ -3,6 +3,7 @@ import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
 import { withRemedy } from "../config/remedy";
 import { findPod } from "./serverPods";
+import { VALUES } from "../chart/values";
 
 /** The message that a step logs before it reruns a Job that ran out of memory. */
 export const AGAIN_ON_DISK =
@@ -31,7 +32,7 @@ export async function explainingOutOfMemory<T>(
     const why = `${pod}: its server ran out of memory (OOMKilled, limit ${limit ?? "not set"}) while this program was reading its content. OpenBao caches the entries that are read`;
     throw withRemedy(
       new Error(why, { cause: error }),
-      "Raise server.resources.limits.memory in the Helm values, and unseal the server if it is sealed.",
+      `Raise ${VALUES.memoryLimit} in the Helm values, and unseal the server if it is sealed.`,
     );
   }
 }

@@ -10,6 +10,10 @@ import { docsPath } from "../config/commands";
 import { FENCE_TEXT } from "../jobs/stepJobs";
 import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/podWarnings";
 import { logShowsStuckFollower } from "./stuckFollowerLog";
+import { VALUES } from "../chart/values";
+
+/** The remedy for a postStart hook that waits until the server is unsealed. */
+export const END_THE_HOOK = `A new follower cannot be unsealed while a postStart hook runs, because its pod has no DNS name until then. Correct ${VALUES.postStart}, or the script that it runs, so that the hook ends with "exit 0" after a few attempts, even if the server is still sealed.`;
 
 /** How many lines are read from the end of a log, and how many of them are shown. */
 export const READ_LINES = "200";

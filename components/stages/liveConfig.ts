@@ -16,7 +16,7 @@ import { phaseOf } from "../run/phase";
 /** The settings from which stage cutover builds its Helm values. They are read from the live release. */
 export interface LiveConfig {
   /**
-   * The Helm value `server.ha.raft.config`. It is a Pulumi secret if the server config contains a credential.
+   * The server config for Raft, as a Helm value. It is a Pulumi secret if it contains a credential.
    * Absent if the old server already runs on Raft, because its values then need no change.
    */
   readonly raftConfig?: pulumi.Input<string | object>;

@@ -17,7 +17,7 @@ import {
   valueDifferences,
   type ValueDifference,
 } from "../../components/release/values/valueDifferences";
-import { OWNED_VALUES, standaloneConfig } from "../../components/openbao/config/targetValues";
+import { standaloneConfig } from "../../components/openbao/config/targetValues";
 import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
 import { LANDED_BRANCH } from "./landedClaims";
 import type { RehearsalOptions } from "../options/options";
@@ -31,6 +31,7 @@ import { decodeRelease, type StoredRelease } from "../standins/helmController/re
 import { isolatedGitEnv } from "../tools/isolatedGit";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 import { mergedChanges } from "../../components/release/values/mergeValues";
+import { OWNED_VALUES } from "../../components/chart/modes";
 
 const PODS = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
 

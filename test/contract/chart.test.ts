@@ -286,7 +286,7 @@ for (const [title, chart] of charts) {
       const names = { release: "openbao", namespace: "openbao", replicas: 3 };
       for (const [source, ha] of [[map], [text], [map, { config: {} }], [map, { config: null }]] as const) {
         const values = { server: { standalone: { config: source }, ...(ha && { ha }) } };
-        const { server: layer } = raftLayer(chartConfig(source, values, names));
+        const layer = raftLayer(chartConfig(source, values, names))["server"] as { ha: object };
         const objects = render(chart, server({ ...layer, ha: { ...ha, ...layer.ha } }));
         assert.equal(sourceStorage(config(objects)).type, "raft");
       }

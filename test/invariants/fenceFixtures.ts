@@ -340,7 +340,7 @@ function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
       const back = step === "rollback-values";
       const fixture = (await new HelmFixture(step).carried()).applying(helm, back ? "file" : "raft");
       if (back) {
-        const { server } = raftLayer('storage "raft" {}', "helm");
+        const server = raftLayer('storage "raft" {}', "helm")["server"] as object;
         fixture.has({ revision: 5, values: { server: { ...STANDALONE.server, ...server } }, ours: true });
         fixture.kube.drop(revisionPath(4));
         await fixture.done("rollback-swap");

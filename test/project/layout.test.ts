@@ -15,6 +15,7 @@ const LAYERS = {
     ["access"],
     ["run"],
     ["openbao"],
+    ["chart"],
     ["cluster"],
     ["local"],
     ["config"],

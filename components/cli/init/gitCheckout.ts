@@ -15,6 +15,8 @@ import { LandRefusal } from "../../run/landRefusal";
 import { DIALOGUE } from "../terminal";
 import { absolutePath } from "./project";
 import type { GitAnswer } from "./stackText";
+import { MODE_SECTIONS } from "../../chart/modes";
+import { valueIn, VALUES } from "../../chart/values";
 
 const TRIES = 3;
 const TRIAL_VALUES = raftLayer('storage "raft" {}\n');
@@ -82,11 +84,11 @@ async function assertProjectIsApart(checkout: string, project: string): Promise<
 /** Returns the last values file that configures the server, or undefined if the values belong into the Application. */
 async function findValuesFile(found: ValuesSource, checkout: string): Promise<string | undefined> {
   const { valuePaths } = found.overrideFor({});
-  const sets = (values: unknown, ...path: string[]): boolean =>
-    valuePaths.some((above) => at(values, ...above, ...path) !== undefined);
+  const sets = (values: unknown, name: string): boolean =>
+    valuePaths.some((above) => valueIn(at(values, ...above), name) !== undefined);
   const inline = found.inlineValues();
   // Inline values override every file.
-  if (sets(inline, "server", "standalone") || sets(inline, "server", "ha")) return undefined;
+  if (MODE_SECTIONS.some((name) => sets(inline, name))) return undefined;
   const remotes = (await git(checkout, "remote", "--verbose"))
     .split("\n")
     .map((line) => repositoryName(line.replace(/ \(\w+\).*$/, "")));
@@ -104,10 +106,10 @@ async function findValuesFile(found: ValuesSource, checkout: string): Promise<st
       if (isOptional) continue;
       throw new Error(`its current commit has no file ${path}. Check out the branch that Argo CD follows`);
     }
-    if (yamlFile(text, path).documents.some((one) => sets(plain(one), "server"))) return path;
+    if (yamlFile(text, path).documents.some((one) => sets(plain(one), VALUES.server))) return path;
     present.push(path);
   }
-  return sets(inline, "server") ? undefined : present[0];
+  return sets(inline, VALUES.server) ? undefined : present[0];
 }
 
 /** Only the last part of a URL is compared, because Argo CD often reaches a repository at another address than its user. */

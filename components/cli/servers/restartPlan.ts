@@ -17,6 +17,7 @@ import type { SnapshotRequest } from "../snapshotCommand";
 import { CONTINUE_RUN, leaderIn, refusalFor, requireOperable, sealStatusIn } from "./unsealPlan";
 import { allowsRestart } from "../../gate/status/unfinished";
 import { isKnownToBeOlder } from "../../text/version";
+import { VALUES } from "../../chart/values";
 
 const UNSAFE_CHANGE = "F111";
 
@@ -120,7 +121,7 @@ export function refuseUnsafeChange(facts: StatusFacts, config: MigrationConfig, 
       `the StatefulSet's update strategy is ${clean(set.updateStrategy)}, so Kubernetes replaces the pods itself`,
       UNSAFE_CHANGE,
       [
-        "Set the Helm value server.updateStrategyType to OnDelete, or only unseal the new pods:",
+        `Set the Helm value ${VALUES.updateStrategyType} to OnDelete, or only unseal the new pods:`,
         own("unseal"),
       ],
     );

@@ -10,7 +10,7 @@ import { reaches, type MigrationConfig, type Stage } from "../../config/configSc
 import { cacheSetting } from "../../openbao/config/cacheSetting";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
-import { containsCredential, OWNED_VALUES } from "../../openbao/config/targetValues";
+import { containsCredential } from "../../openbao/config/targetValues";
 import { effectiveValues, wantsRaft } from "../../release/release";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { readRelease } from "../../release/releaseReader";
@@ -37,6 +37,8 @@ import { activePod } from "../read/server/readServers";
 import { describeUnproven } from "../checks/server/successorChecks";
 import { differenceLines, differencesAhead, storeFactsIn } from "./raftDifferences";
 import { startDelays } from "../derived/startDelays";
+import { OWNED_VALUES } from "../../chart/modes";
+import { VALUES } from "../../chart/values";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
 
@@ -260,7 +262,7 @@ function applicationRow(due: readonly Stage[], { application }: ClusterState): s
 function rollbackValuesRow(state: ClusterState, config: MigrationConfig): string[] {
   const isOnRaft = valueOr(state.release, undefined)?.mode === "raft";
   if (!deliveryInfo(config).userAppliesValues || !isOnRaft) return [];
-  const values = config.rollback === "one-node" ? "server.ha.replicas: 1" : "your old Helm values";
+  const values = config.rollback === "one-node" ? `${VALUES.replicas}: 1` : "your old Helm values";
   return briefingRow("Your part", `${applyVerb(state)} ${values}, but only when the run asks for it`);
 }
 
@@ -460,7 +462,7 @@ export async function readChanges(
   const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
   return [
     ...lines,
-    "Changes to the server config (server.ha.raft.config):",
+    `Changes to the server config (${VALUES.raftConfig}):`,
     ...configDiff(before, after),
     ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
     ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),

@@ -13,6 +13,7 @@ import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../derived/unsealers";
 import type { ClientService } from "./clientServices";
+import { helmValues, VALUES } from "../../chart/values";
 
 /**
  * Returns the remedy for unprotected Services. It names no value while the change would cut an unsealer off.
@@ -60,14 +61,12 @@ export function protectClients(
 }
 
 function probeValues({ readiness, readinessPath, updateStrategy }: StatefulSetView): Record<string, unknown> {
-  const readinessProbe = {
-    ...(readiness === "none" && { enabled: true }),
-    path: pathRejectingSealed(readinessPath),
-  };
-  // A rolling update would restart the servers, and Helm and Flux would then wait in vain for the sealed pods.
-  return {
-    server: { readinessProbe, ...(updateStrategy !== "OnDelete" && { updateStrategyType: "OnDelete" }) },
-  };
+  return helmValues({
+    ...(readiness === "none" && { [VALUES.readinessEnabled]: true }),
+    [VALUES.readinessPath]: pathRejectingSealed(readinessPath),
+    // A rolling update would restart the servers, and Helm and Flux would then wait in vain for the sealed pods.
+    ...(updateStrategy !== "OnDelete" && { [VALUES.updateStrategyType]: "OnDelete" }),
+  });
 }
 
 function unsealerFirst({ unsealers }: Pick<ClusterState, "unsealers">, { release }: MigrationConfig): string {

@@ -15,6 +15,7 @@ import { hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { keepRest } from "../checks/shared/valuesRemedy";
+import { VALUES } from "../../chart/values";
 
 export interface StaleReads {
   /** True if clients are affected now, and false if they will be after an upgrade or with more servers. */
@@ -134,8 +135,8 @@ export const LOST_IN_MERGE = `OpenBao 2.5 and 2.6 ignore ${DISABLE_STANDBY_READS
 
 export function useOneConfigFile(): RemedyPart[] {
   return [
-    "Move the settings of the other config files into the server config in your Helm values, and remove their -config arguments from server.extraArgs. Leave credentials in their Secret, and pass them as environment variables with server.extraSecretEnvironmentVars.",
-    keepRest("server.extraArgs", "server.extraSecretEnvironmentVars"),
+    `Move the settings of the other config files into the server config in your Helm values, and remove their -config arguments from ${VALUES.extraArgs}. Leave credentials in their Secret, and pass them as environment variables with ${VALUES.extraSecretEnvironmentVars}.`,
+    keepRest(VALUES.extraArgs, VALUES.extraSecretEnvironmentVars),
   ];
 }
 
@@ -144,9 +145,9 @@ export function addSetting(config: MigrationConfig, isJson: boolean, where = "")
   const dependency = config.helmRelease?.dependency;
   const below = dependency === undefined ? "" : ` below ${dependency}`;
   return [
-    `Add this line ${isJson ? "to the outermost object" : "at the end"} of the Helm value server.ha.raft.config${below}${where}:`,
+    `Add this line ${isJson ? "to the outermost object" : "at the end"} of the Helm value ${VALUES.raftConfig}${below}${where}:`,
     { snippet: [isJson ? `"${DISABLE_STANDBY_READS}": true` : DISABLE_STANDBY_READS_LINE] },
-    keepRest("server.ha.raft.config"),
+    keepRest(VALUES.raftConfig),
   ];
 }
 

@@ -10,6 +10,7 @@ import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
+import { VALUES } from "../../chart/values";
 
 export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
   const trouble = troubleOf(facts, pod.name);
@@ -51,13 +52,12 @@ function certainCause(trouble: PodTrouble | undefined): { cause: string; remedy:
   if (trouble?.exit?.outOfMemory === true)
     return {
       cause: "is killed, because it needs more memory than its limit",
-      remedy:
-        "Raise server.resources.limits.memory in the Helm values, apply them, and check the status again.",
+      remedy: `Raise ${VALUES.memoryLimit} in the Helm values, apply them, and check the status again.`,
     };
   if (trouble?.log?.lacksSeal === true)
     return {
       cause: "crashes, because its image does not support the seal type in the server config",
-      remedy: `The data is not affected, because the server has not opened it. ${INSTALL_SEAL} Set server.image.tag back to the version that ran last, or add the plugin. Apply the values, and check the status again.`,
+      remedy: `The data is not affected, because the server has not opened it. ${INSTALL_SEAL} Set ${VALUES.imageTag} back to the version that ran last, or add the plugin. Apply the values, and check the status again.`,
     };
   if (trouble?.log?.sealIsOutOfReach === true)
     return {

@@ -12,6 +12,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import { nextStartOf } from "./nextStart";
 import { deliveryOf } from "../../release/deliveryOf";
 import { undoWhilePaused } from "../deliveries/argocd/pausedApplication";
+import { VALUES } from "../../chart/values";
 
 /**
  * Returns the remedy that reverts the change. The remedy restarts no pod: the next diagnosis decides on that,
@@ -86,7 +87,7 @@ function pinVersions(
   const chartVersion = /-(v?\d+\.[^_]*)/.exec(last?.chart ?? "")?.[1];
   const tag = /:([^:/@]+(?:@.*)?)$/.exec(last?.image ?? "")?.[1];
   const dependency = config.helmRelease?.dependency;
-  const key = `${dependency === undefined ? "" : `${dependency}.`}server.image.tag`;
+  const key = `${dependency === undefined ? "" : `${dependency}.`}${VALUES.imageTag}`;
   const pins =
     chartVersion === undefined || tag === undefined
       ? `OpenBao's chart and the value ${key} to the exact versions that ran last (OpenBao 2.6 at most)`

@@ -1,10 +1,12 @@
 import { hasValuesRecord } from "../../release/values/originalValues";
 import { effectiveValues, type LastApply, type Release } from "../../release/release";
 import { clean } from "../../text/text";
-import { at, booleanAt, textAt } from "../../cluster/fields";
+import { at, textAt } from "../../cluster/fields";
 import { isMarked } from "../../release/pause/pauseRecord";
 import { serviceValuesIn } from "../../release/values/serviceValues";
 import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView";
+import { modeOf, type ChartMode } from "../../chart/modes";
+import { valueIn, VALUES } from "../../chart/values";
 
 /**
  * A Helm value together with its YAML type. The type matters, because the chart renders 3 replicas if the
@@ -34,7 +36,7 @@ export interface ReleaseView extends HelmReleaseView {
   readonly ready?: string;
   readonly readyReason: string;
   readonly stuck?: LastApply["stuck"];
-  readonly mode: "standalone" | "raft" | "ha-without-raft" | "dev" | "off";
+  readonly mode: ChartMode;
   readonly haReplicas: ScalarView;
   readonly imageTag: ScalarView;
   readonly podManagementPolicy?: string;
@@ -70,8 +72,6 @@ export interface ReleaseView extends HelmReleaseView {
 /** @param namespace the server's namespace */
 export function releaseView(release: Release, namespace: string): ReleaseView {
   const values = effectiveValues(release);
-  const server = at(values, "server");
-
   const { generation, observedGeneration, ready, reason, stuck } = release.lastApply;
   return {
     suspended: release.suspended,
@@ -82,19 +82,19 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     ready: ready && clean(ready),
     readyReason: clean(reason ?? ""),
     ...(stuck && { stuck }),
-    mode: modeOf(server),
-    haReplicas: scalar(at(server, "ha", "replicas")),
-    imageTag: scalar(at(server, "image", "tag")),
-    podManagementPolicy: textAt(server, "podManagementPolicy"),
-    dataSize: textAt(server, "dataStorage", "size"),
-    dataClass: textAt(server, "dataStorage", "storageClass"),
-    auditSize: textAt(server, "auditStorage", "size"),
-    auditClass: textAt(server, "auditStorage", "storageClass"),
-    pdbMaxUnavailable: scalar(at(server, "ha", "disruptionBudget", "maxUnavailable")),
+    mode: modeOf(values),
+    haReplicas: scalar(valueIn(values, VALUES.replicas)),
+    imageTag: scalar(valueIn(values, VALUES.imageTag)),
+    podManagementPolicy: textAt(valueIn(values, VALUES.podManagementPolicy)),
+    dataSize: textAt(valueIn(values, VALUES.dataStorage), "size"),
+    dataClass: textAt(valueIn(values, VALUES.dataStorage), "storageClass"),
+    auditSize: textAt(valueIn(values, VALUES.auditStorage), "size"),
+    auditClass: textAt(valueIn(values, VALUES.auditStorage), "storageClass"),
+    pdbMaxUnavailable: scalar(valueIn(values, VALUES.budgetMaxUnavailable)),
     // The chart compares this value as text, and its default is true.
-    pdbOff: !["undefined", "true"].includes(String(at(server, "ha", "disruptionBudget", "enabled"))),
+    pdbOff: !["undefined", "true"].includes(String(valueIn(values, VALUES.budgetEnabled))),
     serviceValues: serviceValuesIn(values),
-    addedServices: addedServices(server),
+    addedServices: addedServices(values),
 
     chart: release.chart.name,
     chartVersion: release.chart.version,
@@ -107,16 +107,14 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
  * Describes the active and standby Services. As in the chart, each Service is enabled unless the values
  * disable it.
  */
-function addedServices(server: unknown): ReleaseView["addedServices"] {
-  const service = at(server, "service");
-  const isOn = (...path: string[]) => booleanAt(service, ...path) !== false;
-  const each = ["active", "standby"].filter((name) => isOn("enabled") && isOn(name, "enabled"));
+function addedServices(values: unknown): ReleaseView["addedServices"] {
+  const isOn = (name: string): boolean => valueIn(values, name) !== false;
+  const hasService = (name: string): boolean => isOn(VALUES.serviceEnabled) && isOn(name);
   return {
-    count: each.length,
-    type: textAt(service, "type") ?? "ClusterIP",
-    active:
-      each.includes("active") && booleanAt(server, "serviceAccount", "serviceDiscovery", "enabled") !== false,
-    clusterIp: (textAt(service, "clusterIP") ?? "") !== "",
+    count: [VALUES.activeServiceEnabled, VALUES.standbyServiceEnabled].filter(hasService).length,
+    type: textAt(valueIn(values, VALUES.serviceType)) ?? "ClusterIP",
+    active: hasService(VALUES.activeServiceEnabled) && isOn(VALUES.serviceDiscoveryEnabled),
+    clusterIp: (textAt(valueIn(values, VALUES.serviceClusterIp)) ?? "") !== "",
   };
 }
 
@@ -125,22 +123,10 @@ function addedServices(server: unknown): ReleaseView["addedServices"] {
  * under the dependency's name, whereas the official chart has `server` at the top.
  */
 function valuesBelow(values: unknown): string | undefined {
-  if (at(values, "server") !== undefined || typeof values !== "object" || values === null) return undefined;
-  const found = Object.keys(values).find((key) => typeof at(values, key, "server") === "object");
+  if (at(values, VALUES.server) !== undefined || typeof values !== "object" || values === null)
+    return undefined;
+  const found = Object.keys(values).find((key) => typeof at(values, key, VALUES.server) === "object");
   return found === undefined ? undefined : clean(found);
-}
-
-/**
- * Returns the server's mode with the chart's own precedence: dev overrides ha, ha overrides standalone, and
- * standalone is enabled by default.
- */
-function modeOf(server: unknown): ReleaseView["mode"] {
-  if (at(server, "dev", "enabled") === true) return "dev";
-  if (at(server, "ha", "enabled") === true) {
-    return at(server, "ha", "raft", "enabled") === true ? "raft" : "ha-without-raft";
-  }
-  const standalone = at(server, "standalone", "enabled");
-  return standalone === false || standalone === "false" ? "off" : "standalone";
 }
 
 function scalar(value: unknown): ScalarView {

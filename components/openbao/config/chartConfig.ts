@@ -2,6 +2,8 @@ import { isMap, parsedConfig, type ServerConfig } from "./configBlocks";
 import { raftConfig } from "./raftConfig";
 import type { RaftConfigOptions } from "./retryJoin";
 import { serverConfigError } from "./serverConfig";
+import { takesConfigAsMap } from "../../chart/modes";
+import { VALUES } from "../../chart/values";
 
 /**
  * The minimum number of retry_join blocks. A config for a single node also gets this many, so that replicas
@@ -10,7 +12,7 @@ import { serverConfigError } from "./serverConfig";
 const MIN_JOIN_TARGETS = 3;
 
 /**
- * Converts a standalone server's config into the Helm value `server.ha.raft.config`. The result is text or a
+ * Converts a standalone server's config into the Helm value with the config for Raft. The result is text or a
  * map, whichever the chart expects given the other Helm values.
  * @throws ServerConfigError in the same cases as `raftConfig`, and for a config that the chart would alter
  */
@@ -20,13 +22,13 @@ export function chartConfig(
   options: RaftConfigOptions,
 ): string | object {
   const config = raftConfig(source, { ...options, replicas: Math.max(options.replicas, MIN_JOIN_TARGETS) });
-  if (takesMap(values)) {
+  if (takesConfigAsMap(values)) {
     const map = parsedConfig(config);
     if (typeof map !== "string") return map;
     throw serverConfigError(
-      "the config is HCL text, but server.ha.config in the values is a map. The chart would put the text in quotes, and the server " +
+      `the config is HCL text, but ${VALUES.haConfig} in the values is a map. The chart would put the text in quotes, and the server ` +
         "could not read it",
-      "Remove server.ha.config from the Helm values",
+      `Remove ${VALUES.haConfig} from the Helm values`,
     );
   }
   if (typeof config === "string") return config;
@@ -36,17 +38,8 @@ export function chartConfig(
   if (!text.includes("{{")) return text;
   throw serverConfigError(
     'the config is a map with "{{" in it. For Raft, the chart converts the map to text, and Helm would then evaluate the braces as a template',
-    "Set server.ha.config to {} in the Helm values, so that the chart passes this map on unchanged",
+    `Set ${VALUES.haConfig} to {} in the Helm values, so that the chart passes this map on unchanged`,
   );
-}
-
-/**
- * Returns true if the chart expects `ha.raft.config` as a map instead of text. The chart decides by the type
- * of `server.ha.config`. Its default is text, and the value null removes that default.
- */
-function takesMap(values: unknown): boolean {
-  const ha = ["server", "ha"].reduce<unknown>((node, key) => (isMap(node) ? node[key] : undefined), values);
-  return isMap(ha) && Object.hasOwn(ha, "config") && typeof ha["config"] !== "string";
 }
 
 function sortKeys(map: Record<string, unknown>): Record<string, unknown> {

@@ -4,6 +4,7 @@ import { ServerConfigError } from "./hclTokens";
 import { withSealStanza, type SealStanza } from "./sealStanza";
 import { haRaftConfig } from "./targetValues";
 import { at } from "../../cluster/fields";
+import { pathOf, valueIn, VALUES } from "../../chart/values";
 
 type Path = readonly (string | number)[];
 
@@ -25,9 +26,8 @@ export interface HardenedValues {
   readonly keySecret: string;
 }
 
-const SERVER = ["server"];
-/** The lists under `server` in the Helm values whose items can expose a Secret to the pods. */
-const LISTS = ["volumes", "extraVolumes", "extraSecretEnvironmentVars"];
+/** The lists besides the volumes whose items can expose a Secret to the pods. */
+const OTHER_LISTS = [VALUES.extraVolumes, VALUES.extraSecretEnvironmentVars];
 
 /**
  * Computes the edits to the Helm values that add the new seal, if any, and remove the old unseal key from the
@@ -47,10 +47,10 @@ function sealEdits(values: object, seal: SealStanza): ValuesEdit[] {
   const config = haRaftConfig(values);
   if (config === undefined)
     throw new ServerConfigError(
-      "server.ha.raft.config is not in these Helm values, so the seal stanza cannot be added to them. Add the stanza where the server config is defined",
+      `${VALUES.raftConfig} is not in these Helm values, so the seal stanza cannot be added to them. Add the stanza where the server config is defined`,
     );
   const sealed = withSealStanza(config, seal);
-  return sealed === config ? [] : [{ path: [...SERVER, "ha", "raft", "config"], value: sealed }];
+  return sealed === config ? [] : [{ path: pathOf(VALUES.raftConfig), value: sealed }];
 }
 
 function mergeEdits(values: unknown, extra: unknown, path: Path): ValuesEdit[] {
@@ -68,28 +68,28 @@ function mergeEdits(values: unknown, extra: unknown, path: Path): ValuesEdit[] {
  * are removed from last to first, so that the remaining indexes stay valid.
  */
 function keyRemovalEdits(values: object, keySecret: string): ValuesEdit[] {
-  const volumes = findIndexes(values, "volumes", (item) => namesSecret(item, keySecret));
-  const names = volumes.map((index) => at(values, ...SERVER, "volumes", index, "name"));
-  const mounts = findIndexes(values, "volumeMounts", (item) => names.includes(at(item, "name")));
-  const others = LISTS.slice(1).flatMap((list) =>
+  const volumes = findIndexes(values, VALUES.volumes, (item) => namesSecret(item, keySecret));
+  const names = volumes.map((index) => at(valueIn(values, VALUES.volumes), index, "name"));
+  const mounts = findIndexes(values, VALUES.volumeMounts, (item) => names.includes(at(item, "name")));
+  const others = OTHER_LISTS.flatMap((list) =>
     findIndexes(values, list, (item) => namesSecret(item, keySecret)).map((index) => [list, index] as const),
   );
   const places = [
-    ...mounts.map((index) => ["volumeMounts", index] as const),
-    ...volumes.map((index) => ["volumes", index] as const),
+    ...mounts.map((index) => [VALUES.volumeMounts, index] as const),
+    ...volumes.map((index) => [VALUES.volumes, index] as const),
     ...others,
   ];
-  const hook = at(values, ...SERVER, "postStart");
+  const hook = valueIn(values, VALUES.postStart);
   const unseals = /\bunseal\b/.test(JSON.stringify(hook ?? ""));
   return [
-    ...(unseals ? [{ path: [...SERVER, "postStart"] }] : []),
-    ...places.map((place) => ({ path: [...SERVER, ...place] })),
+    ...(unseals ? [{ path: pathOf(VALUES.postStart) }] : []),
+    ...places.map(([list, index]) => ({ path: [...pathOf(list), index] })),
   ];
 }
 
-/** Returns the indexes of the matching items in the list `server.<list>`, in descending order. */
+/** Returns the indexes of the matching items in the Helm value `list`, in descending order. */
 function findIndexes(values: object, list: string, matches: (item: unknown) => boolean): number[] {
-  const items = at(values, ...SERVER, list);
+  const items = valueIn(values, list);
   if (!Array.isArray(items)) return [];
   return items.flatMap((item, index) => (matches(item) ? [index] : [])).reverse();
 }

@@ -5,6 +5,7 @@ import { formatConfigPath } from "../../config/configPath";
 import { isMap } from "./configBlocks";
 import type { HardenedValues } from "./hardenedValues";
 import { containsCredential } from "./targetValues";
+import { VALUES } from "../../chart/values";
 
 type Path = readonly (string | number)[];
 
@@ -34,8 +35,7 @@ const FORMATS: readonly RegExp[] = [
 const KEY = /^(?:[0-9a-fA-F]{64}|[A-Za-z0-9+/]{43}=)$/;
 const DIGEST_NAME = /checksum|digest|hash|sha|(?:\b|_)id$/i;
 
-export const USE_A_SECRET =
-  "Put the credential into a Secret, and refer to that Secret in harden.seal.values, with server.extraSecretEnvironmentVars or a volume";
+export const USE_A_SECRET = `Put the credential into a Secret, and refer to that Secret in harden.seal.values, with ${VALUES.extraSecretEnvironmentVars} or a volume`;
 
 /**
  * Says where `harden.seal` has a literal credential, without quoting it. Returns undefined if it has none.

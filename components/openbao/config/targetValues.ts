@@ -1,18 +1,6 @@
 import { isMap, type ServerConfig } from "./configBlocks";
 import { hclTokens } from "./hclTokens";
-
-/** The fields of the HelmRelease's values that this program owns. */
-export const OWNED_VALUES: readonly (readonly string[])[] = [
-  ["server", "standalone", "enabled"],
-  ["server", "ha", "enabled"],
-  ["server", "ha", "replicas"],
-  ["server", "ha", "raft", "enabled"],
-  ["server", "ha", "raft", "setNodeId"],
-  ["server", "ha", "raft", "config"],
-];
-
-/** The server config for file storage. Stage land removes it from Git, but a rollback needs it in the release. */
-export const STANDALONE_CONFIG: readonly string[] = ["server", "standalone", "config"];
+import { valueIn, VALUES } from "../../chart/values";
 
 /** Matches the name of a setting that contains a credential in a seal or storage stanza. */
 const SECRET_KEY =
@@ -59,18 +47,18 @@ function withoutComments(config: string): string {
   }
 }
 
-/** Returns `server.standalone.config` from the Helm values, or undefined if it is absent or empty. */
+/** Returns the server config for standalone mode from the Helm values, or undefined if it is absent or empty. */
 export function standaloneConfig(values: unknown): ServerConfig | undefined {
-  return configAt(values, STANDALONE_CONFIG);
+  return configAt(values, VALUES.standaloneConfig);
 }
 
-/** Returns `server.ha.raft.config` from the Helm values, or undefined if it is absent or empty. */
+/** Returns the server config for Raft from the Helm values, or undefined if it is absent or empty. */
 export function haRaftConfig(values: unknown): ServerConfig | undefined {
-  return configAt(values, ["server", "ha", "raft", "config"]);
+  return configAt(values, VALUES.raftConfig);
 }
 
-function configAt(values: unknown, path: readonly string[]): ServerConfig | undefined {
-  const config = path.reduce<unknown>((node, key) => (isMap(node) ? node[key] : undefined), values);
+function configAt(values: unknown, name: string): ServerConfig | undefined {
+  const config = valueIn(values, name);
   if (typeof config === "string") return config.trim() === "" ? undefined : config;
   return isMap(config) ? config : undefined;
 }

@@ -3,10 +3,10 @@ import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fi
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../text/text";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { ARGO } from "./argoApplications";
 import { sourcesOf, type ServerApplication } from "./serverApplication";
 import { pinSources } from "./syncOperation";
+import { OWNED_VALUES } from "../../chart/modes";
 
 /** Names the Helm parameters that set a value of the migration. Parameters take precedence over all values. */
 export function overridingParameters(found: ServerApplication): string[] {

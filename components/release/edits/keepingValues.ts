@@ -6,22 +6,24 @@ import { record } from "../../openbao/openBaoStatus";
 import { merged } from "../values/mergeValues";
 import { hiddenTexts } from "./describeEdit";
 import { SERVER_FIELD, type Edit } from "./edit";
+import { helmValues, storageValue, valueIn, VALUES } from "../../chart/values";
 
 type Values = Record<string, unknown>;
+type Probe = "readinessProbe" | "livenessProbe";
 
-/** The fields of the StatefulSet that a single value below `server` sets. */
+/** The fields of the StatefulSet that a single value sets. */
 const PLAIN_VALUES: Readonly<Record<string, string>> = {
-  "spec.updateStrategy.type": "updateStrategyType",
-  "spec.podManagementPolicy": "podManagementPolicy",
-  "spec.template.spec.terminationGracePeriodSeconds": "terminationGracePeriodSeconds",
-  "spec.template.spec.priorityClassName": "priorityClassName",
-  "spec.template.spec.hostNetwork": "hostNetwork",
+  "spec.updateStrategy.type": VALUES.updateStrategyType,
+  "spec.podManagementPolicy": VALUES.podManagementPolicy,
+  "spec.template.spec.terminationGracePeriodSeconds": VALUES.terminationGracePeriodSeconds,
+  "spec.template.spec.priorityClassName": VALUES.priorityClassName,
+  "spec.template.spec.hostNetwork": VALUES.hostNetwork,
 };
 
-/** The server's variables that a value below `server` sets, unless `extraEnvironmentVars` has them. */
+/** The server's variables that a value of their own sets, unless they are among the extra variables. */
 const VARIABLES: Readonly<Record<string, string>> = {
-  BAO_LOG_LEVEL: "logLevel",
-  BAO_LOG_FORMAT: "logFormat",
+  BAO_LOG_LEVEL: VALUES.logLevel,
+  BAO_LOG_FORMAT: VALUES.logFormat,
 };
 
 const PROBE_TIMING = /(?:Seconds|Threshold)$/;
@@ -29,13 +31,13 @@ const PROBE_TIMING = /(?:Seconds|Threshold)$/;
 /** Returns the values for OpenBao's chart that keep the edit, or undefined if there are no obvious ones. */
 export function keepingValues(edit: Edit, release: string): Values | undefined {
   const { object, live, wanted } = edit;
-  if (isServerImage(edit, release)) return { server: { image: imageValues(String(live), String(wanted)) } };
+  if (isServerImage(edit, release)) return imageValues(String(live), String(wanted));
   if (object.kind === "Service") return serviceValues(edit, release);
   if (object.kind !== "StatefulSet" || nameOf(object) !== release) return undefined;
   const probe = probeOf(edit);
   if (probe !== undefined) return probeValues(edit, probe);
-  const server = workloadValues(edit);
-  return server && { server };
+  const byName = workloadValues(edit);
+  return byName && helmValues(byName);
 }
 
 /** Returns true if it is known that no Helm value keeps the edit, for example because the release has them already. */
@@ -62,41 +64,49 @@ function imageValues(live: string, wanted: string): Values {
   const [, registry = "docker.io", repository, tag = "latest", digest = ""] =
     /^(?:([^/]*[.:][^/]*|localhost)\/)?([^:@]+)(?::([^@]+))?(@.+)?$/.exec(live) ?? [];
   const isSameRepository = wanted.startsWith(`${registry}/${repository}:`);
-  return { ...(!isSameRepository && { registry, repository }), tag: `${tag}${digest}` };
+  return helmValues({
+    ...(!isSameRepository && { [VALUES.imageRegistry]: registry, [VALUES.imageRepository]: repository }),
+    [VALUES.imageTag]: `${tag}${digest}`,
+  });
 }
 
 function serviceValues({ object, field, live }: Edit, release: string): Values | undefined {
   const isUi = nameOf(object) === `${release}-ui`;
   if (!isUi && nameOf(object) !== release) return undefined;
-  const nest = (values: Values): Values => (isUi ? { ui: values } : { server: { service: values } });
-  if (field === "spec.publishNotReadyAddresses") return nest({ publishNotReadyAddresses: live === true });
+  if (field === "spec.publishNotReadyAddresses")
+    return helmValues({
+      [isUi ? VALUES.uiPublishesNotReady : VALUES.servicePublishesNotReady]: live === true,
+    });
   if (!/^spec\.(?:type|externalTrafficPolicy|ports\[https?\]\.nodePort)$/.test(field)) return undefined;
   const [type, nodePort] = [at(object, "spec", "type"), at(object, "spec", "ports", 0, "nodePort")];
   const policy = at(object, "spec", "externalTrafficPolicy");
-  return nest({
-    [isUi ? "serviceType" : "type"]: type,
-    ...(nodePort !== undefined && { [isUi ? "serviceNodePort" : "nodePort"]: nodePort }),
+  return helmValues({
+    [isUi ? VALUES.uiServiceType : VALUES.serviceType]: type,
+    ...(nodePort !== undefined && { [isUi ? VALUES.uiNodePort : VALUES.serviceNodePort]: nodePort }),
     // The chart renders its own policy as soon as the type allows one.
-    ...(policy !== undefined && { externalTrafficPolicy: policy }),
+    ...(policy !== undefined && { [isUi ? VALUES.uiTrafficPolicy : VALUES.serviceTrafficPolicy]: policy }),
   });
 }
 
+/** Returns the values by their dotted paths. */
 function workloadValues({ field, live, path, appliedValues }: Edit): Values | undefined {
   const plain = PLAIN_VALUES[field];
   if (plain !== undefined) return { [plain]: live ?? null };
   if (field.startsWith("spec.volumeClaimTemplates")) return claimValues(at(path, 2, "item"), field, live);
   if (!field.startsWith(`${SERVER_FIELD}.`)) return undefined;
   const [part = "", ...below] = path.slice(5).filter((step) => typeof step === "string");
-  if (part === "imagePullPolicy") return { image: { pullPolicy: live } };
+  if (part === "imagePullPolicy") return { [VALUES.imagePullPolicy]: live };
   if (part === "resources")
-    return { resources: below.reduceRight<unknown>((inner, key) => ({ [key]: inner }), live ?? null) };
+    return {
+      [VALUES.resources]: below.reduceRight<unknown>((inner, key) => ({ [key]: inner }), live ?? null),
+    };
   const variable = textAt(path[6], "item", "name") ?? "";
   const key =
     part === "env" && below[0] === "value" && Object.hasOwn(VARIABLES, variable) && VARIABLES[variable];
   if (!key || hiddenTexts(path, live).length > 0) return undefined;
-  return at(appliedValues, "server", "extraEnvironmentVars", variable) === undefined
+  return at(valueIn(appliedValues, VALUES.extraEnvironmentVars), variable) === undefined
     ? { [key]: live ?? null }
-    : { extraEnvironmentVars: { [variable]: live ?? null } };
+    : { [VALUES.extraEnvironmentVars]: { [variable]: live ?? null } };
 }
 
 function claimValues(claim: unknown, field: string, live: unknown): Values | undefined {
@@ -105,20 +115,20 @@ function claimValues(claim: unknown, field: string, live: unknown): Values | und
     : field.endsWith(".storageClassName")
       ? "storageClass"
       : undefined;
-  return key && { [`${nameOf(claim)}Storage`]: { [key]: live ?? null } };
+  return key && { [storageValue(nameOf(claim))]: { [key]: live ?? null } };
 }
 
 /** Returns the name of the server's probe that an edit of the StatefulSet changes, if the chart has values for it. */
-function probeOf({ field, path }: Edit): string | undefined {
+function probeOf({ field, path }: Edit): Probe | undefined {
   const name = path[5];
   const isProbe = name === "readinessProbe" || name === "livenessProbe";
   return isProbe && field.startsWith(`${SERVER_FIELD}.`) ? name : undefined;
 }
 
-function probeValues({ object, path }: Edit, name: string): Values | undefined {
+function probeValues({ object, path }: Edit, name: Probe): Values | undefined {
   const container = serverContainer(listAt(object, "spec", "template", "spec", "containers"));
   const probe = at(container, name);
-  const nest = (values: Values): Values => ({ server: { [name]: values } });
+  const nest = (values: Values): Values => helmValues({ [VALUES[name]]: values });
   if (probe === undefined) return nest({ enabled: false });
   const [key, inner] = path.slice(6);
   if (typeof key === "string" && PROBE_TIMING.test(key))
@@ -130,7 +140,7 @@ function probeValues({ object, path }: Edit, name: string): Values | undefined {
   // The chart has one scheme for its probes and its addresses. Only the server's own port can tell that it is wrong.
   const address = listAt(container, "env").find((one) => at(one, "name") === "BAO_ADDR");
   const chartScheme = textAt(address, "value")?.split(":")[0]?.toUpperCase();
-  const tls = scheme === "HTTPS" && port === 8200 ? { global: { tlsDisable: false } } : undefined;
+  const tls = scheme === "HTTPS" && port === 8200 ? helmValues({ [VALUES.tlsDisable]: false }) : undefined;
   if (inner === "scheme") return tls;
   if (inner !== undefined || Object.keys(others).length > 0) return undefined;
   const timing = Object.entries(key === undefined ? record(probe) : {}).filter(([one]) =>

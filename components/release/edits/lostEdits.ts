@@ -18,6 +18,7 @@ import { describeEdit } from "./describeEdit";
 import { CONFIG_FIELD, placeOf, type Comparison, type Edit } from "./edit";
 import { howToUndo } from "./undoEdit";
 import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues";
+import { helmValues, VALUES } from "../../chart/values";
 
 /** The release whose objects are compared. */
 export interface EditedRelease {
@@ -141,7 +142,7 @@ function howToKeep(
     const tag = isServerImage(edit, name.release) ? tagOf(String(edit.live)) : undefined;
     const running = versionIn(version ?? "");
     const isUntried = tag !== undefined && running?.startsWith(tag) === false;
-    if (isUntried) return { server: { image: { tag: running } } };
+    if (isUntried) return helmValues({ [VALUES.imageTag]: running });
     return isBeyondValues(edit, name.release) ? undefined : keepingValues(edit, name.release);
   };
   const known = edits.map(valuesOf).filter((one) => one !== undefined);
@@ -166,11 +167,11 @@ function howToKeep(
   }
   if (known.some((one) => "global" in one))
     parts.push(
-      "The chart takes the scheme of its probes from global.tlsDisable. That value also changes BAO_ADDR, BAO_API_ADDR and the names of the ports from http to https, so update whatever refers to a port by its name.",
+      `The chart takes the scheme of its probes from ${VALUES.tlsDisable}. That value also changes BAO_ADDR, BAO_API_ADDR and the names of the ports from http to https, so update whatever refers to a port by its name.`,
     );
   if (edits.some(({ field }) => field === CONFIG_FIELD))
     parts.push(
-      `Write the server's config into the Helm value server.${wantsRaft(release) ? "ha.raft" : "standalone"}.config. Leave out a first line with disable_mlock, which old charts add themselves. This prints the config:`,
+      `Write the server's config into the Helm value ${wantsRaft(release) ? VALUES.raftConfig : VALUES.standaloneConfig}. Leave out a first line with disable_mlock, which old charts add themselves. This prints the config:`,
       kubectl([
         "get",
         "configmap",

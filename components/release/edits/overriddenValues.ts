@@ -14,6 +14,7 @@ import type { HelmRecord } from "../record/helmRecord";
 import { objectsOf } from "../record/manifestObjects";
 import { dependencyWith } from "../record/manifestParts";
 import { wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
+import { valueIn, VALUES } from "../../chart/values";
 
 /** A field that the migration's values change. */
 interface NeededField {
@@ -71,7 +72,7 @@ function overriddenIn(
   const dependency = dependencyWith(manifest, release);
   const values = dependency === undefined ? { ...config } : record(config[dependency]);
   if (!wantsRaft({ values })) return [];
-  const setsNodeId = at(values, "server", "ha", "raft", "setNodeId") === true;
+  const setsNodeId = valueIn(values, VALUES.setNodeId) === true;
   return neededFields(objects, release, wantedReplicas({ values }), setsNodeId).flatMap(
     ({ object, path, describeWrong }) => {
       const value = at(object, ...path);

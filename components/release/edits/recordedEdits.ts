@@ -19,6 +19,7 @@ import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit 
 import { hasValues, keepingValues } from "./keepingValues";
 import { liveObject } from "./liveObject";
 import { objectEdits } from "./objectEdits";
+import { valueIn, VALUES } from "../../chart/values";
 
 interface UpgradeOptions {
   /**
@@ -112,7 +113,7 @@ async function compareManifest(
  * which the values for Raft point at the active Service.
  */
 function changedByRaft(wanted: KubeObject, values: object): object {
-  const key = { HTTPRoute: "httpRoute", TLSRoute: "tlsRoute" }[wanted.kind ?? ""];
-  const changes = key !== undefined && at(values, "server", "gateway", key, "activeService") !== false;
+  const name = { HTTPRoute: VALUES.httpRouteToActive, TLSRoute: VALUES.tlsRouteToActive }[wanted.kind ?? ""];
+  const changes = name !== undefined && valueIn(values, name) !== false;
   return changes ? { spec: { rules: at(wanted, "spec", "rules") } } : {};
 }

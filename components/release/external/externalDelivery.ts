@@ -3,7 +3,6 @@ import { stringify } from "yaml";
 import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
-import { STANDALONE_VALUES } from "../liveRelease";
 import { pauseSelfHeal, resumeSelfHeal } from "./selfHeal";
 import { PAUSED_ANNOTATION, wantsRaft } from "../release";
 import { removePauseSecret, writePauseSecret } from "../pause/pauseSecret";
@@ -23,6 +22,7 @@ import { clean } from "../../text/text";
 import { CONFIG_FIELD, notCompared } from "../edits/edit";
 import { takenOverBy } from "../edits/otherAppliers";
 import type { HelmRevision } from "../record/helmRecord";
+import { STANDALONE_VALUES } from "../../chart/modes";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that

@@ -10,12 +10,12 @@ import {
 } from "../../cluster/fieldOwners";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { isPauseActive, originalValues } from "../values/originalValues";
 import { wantsRaft, PAUSED_ANNOTATION } from "../release";
 import { type HelmRelease, fluxRelease } from "./helmRelease";
 import { OPERATOR_MANAGER } from "./resourceSet";
 import { applierOf, type Applier } from "./fluxOwner";
+import { OWNED_VALUES } from "../../chart/modes";
 
 /**
  * An annotation that records, for each field that this program writes, its field managers at the start of the
@@ -23,11 +23,11 @@ import { applierOf, type Applier } from "./fluxOwner";
  */
 export const OWNERS_ANNOTATION = "openbao-raft-migration/field-owners";
 
-const VALUES: FieldPath = ["spec", "values"];
+const SPEC_VALUES: FieldPath = ["spec", "values"];
 
 /** The fields of the HelmRelease that this program writes, apart from its own annotations. */
 export const WRITTEN_FIELDS: readonly FieldPath[] = [
-  ...OWNED_VALUES.map((path) => [...VALUES, ...path]),
+  ...OWNED_VALUES.map((path) => [...SPEC_VALUES, ...path]),
   ["spec", "suspend"],
   ["spec", "upgrade", "disableWait"],
   ["spec", "upgrade", "remediation", "retries"],
@@ -110,7 +110,7 @@ export function takenFrom(release: HelmRelease): ReadonlyMap<string, readonly st
   const recorded = isPausedByUs(release) ? recordedOwners(release) : undefined;
   const found = new Map<string, string[]>();
   for (const path of OWNED_VALUES) {
-    const field = [...VALUES, ...path];
+    const field = [...SPEC_VALUES, ...path];
     const names =
       recorded?.[field.join(".")]?.map((description) => description.replace(/ \(.*$/, "")) ??
       foreignOwners(release, field).map(({ manager }) => manager);
@@ -179,10 +179,10 @@ function isPausedWithUs({ manager }: FieldOwner, applier: Applier | undefined): 
  * written its own values.
  */
 function isAsRecorded(release: HelmRelease, path: FieldPath, owner: FieldOwner): boolean {
-  const value = path.slice(VALUES.length);
+  const value = path.slice(SPEC_VALUES.length);
   const original = originalValues(fluxRelease(release));
   if (original === undefined || !OWNED_VALUES.some((owned) => owned.join() === value.join())) return false;
-  if (OWNED_VALUES.some((owned) => ownersOf(release, [...VALUES, ...owned]).some(isOurs))) return false;
+  if (OWNED_VALUES.some((owned) => ownersOf(release, [...SPEC_VALUES, ...owned]).some(isOurs))) return false;
   const now = path.reduce<unknown>((node, key) => record(node)[key], release);
   return wasOwner(release, path, owner) && isDeepStrictEqual(now, original[value.join(".")]);
 }

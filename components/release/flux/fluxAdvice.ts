@@ -3,12 +3,12 @@ import { askToSet } from "../../config/remedy";
 import type { DeliveryAdvice } from "../deliveryAdvice";
 import { helmReleaseOf, type ReleaseName } from "../release";
 import { describeRelease } from "./fluxCommands";
+import { VALUES } from "../../chart/values";
 
 export const fluxAdvice: DeliveryAdvice = {
   keepValues: "keep these values by merging them into spec.values in the source of the HelmRelease",
-  restoreStandalone: `In the HelmRelease, set server.standalone.enabled to true and server.ha.enabled to false, and leave it suspended (${docsPath("rollback.md")}).`,
-  keepOldVersion:
-    "Set server.image.tag to the version from before the migration, or pin the chart to its exact version from then. Make the change in the live HelmRelease and also in Git, which Flux follows again after the rollback.",
+  restoreStandalone: `In the HelmRelease, set ${VALUES.standaloneEnabled} to true and ${VALUES.haEnabled} to false, and leave it suspended (${docsPath("rollback.md")}).`,
+  keepOldVersion: `Set ${VALUES.imageTag} to the version from before the migration, or pin the chart to its exact version from then. Make the change in the live HelmRelease and also in Git, which Flux follows again after the rollback.`,
   parentChart: [
     ...askToSet(
       "helmRelease.dependency",

@@ -12,6 +12,7 @@ import { addedServiceValues, replicasLayer } from "../values/serviceValues";
 import { ownersSoFar } from "./fieldConflicts";
 import type { HelmRelease } from "./helmRelease";
 import { ownChart } from "./ownChart";
+import { valueIn, VALUES } from "../../chart/values";
 
 export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
   if (!hasOtherValues) return false;
@@ -35,14 +36,9 @@ async function lastRaftConfig({ kube, input }: StepContext): Promise<string | ob
   const { dependency } = helmReleaseOf(input);
   const revisions = await helmRevisions(kube, recordedRelease(input, await readRelease(kube, input)), true);
   for (const revision of revisions.toReversed()) {
-    const ha = at(
-      helmRecord(revision).config,
-      ...(dependency === undefined ? [] : [dependency]),
-      "server",
-      "ha",
-    );
-    const config = at(ha, "raft", "config") as string | object | undefined;
-    if (at(ha, "enabled") === true && config !== undefined) return config;
+    const values = at(helmRecord(revision).config, ...(dependency === undefined ? [] : [dependency]));
+    const config = valueIn(values, VALUES.raftConfig) as string | object | undefined;
+    if (valueIn(values, VALUES.haEnabled) === true && config !== undefined) return config;
   }
   throw new Refused(
     "Helm's history no longer has the server config for Raft",

@@ -32,7 +32,7 @@ import { sourceOf } from "./fluxSources";
 import { reconcileKustomization } from "./gitRun";
 import { isResourceSet } from "./resourceSet";
 import { NotMerged } from "../../run/awaitedMerge";
-import { STANDALONE_CONFIG } from "../../openbao/config/targetValues";
+import { pathOf, VALUES } from "../../chart/values";
 
 /**
  * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while
@@ -226,7 +226,7 @@ async function pauseAgain(
   for (const path of owners) await ctx.kube.mergePatch(path, ownerPause(path, ctx.lease.holder));
   // A ResourceSet cannot be kept away from the HelmRelease, so its last reconciliation has to end first.
   for (const path of owners.filter(isResourceSet)) await waitForResourceSet(ctx, path);
-  const owned = [...(await ownedValues(ctx)), STANDALONE_CONFIG];
+  const owned = [...(await ownedValues(ctx)), pathOf(VALUES.standaloneConfig)];
   const values = restorePatch(
     now.spec?.values ?? {},
     valuesAsRecord(release.spec?.values ?? {}, owned),

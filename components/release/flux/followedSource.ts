@@ -24,15 +24,14 @@ import { enableResourceSet } from "./resourceSetResume";
 import { NotMerged } from "../../run/awaitedMerge";
 import { isFromGit } from "./fieldConflicts";
 import { requestNow } from "./fluxPause";
+import { RAFT_SWITCHES } from "../../chart/modes";
+import { pathOf } from "../../chart/values";
 
 /** The timeout for Flux's source-controller to fetch from its remote. */
 const FETCH_SECONDS = 60;
 
 /** The paths of the Helm values that make the chart select Raft. */
-const RAFT = [
-  ["spec", "values", "server", "ha", "enabled"],
-  ["spec", "values", "server", "ha", "raft", "enabled"],
-] as const;
+const RAFT = RAFT_SWITCHES.map((name) => ["spec", "values", ...pathOf(name)]);
 
 export const STAYS_PAUSED = "Flux stays paused until Git has the new Helm values";
 

@@ -20,6 +20,7 @@ import { standaloneConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
 import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
+import { helmValues, VALUES } from "../../chart/values";
 
 const VERSION_TIMEOUT_MS = 10_000;
 
@@ -51,7 +52,7 @@ export const helmDelivery: Delivery = {
       `--version=${chart.version}`,
       "--reuse-values",
       "--values=keep-edits.yaml",
-      ...(replicas > 1 ? [`--set=server.ha.replicas=${replicas}`] : []),
+      ...(replicas > 1 ? [`--set=${VALUES.replicas}=${replicas}`] : []),
     ]),
   ],
 
@@ -119,7 +120,9 @@ export const helmDelivery: Delivery = {
     const removed = standaloneConfig(config) === undefined ? await earlierStandaloneConfig(ctx) : undefined;
     await writeOverlay(
       ctx,
-      removed === undefined ? patch : mergedChanges(patch, { server: { standalone: { config: removed } } }),
+      removed === undefined
+        ? patch
+        : mergedChanges(patch, helmValues({ [VALUES.standaloneConfig]: removed })),
     );
   },
 

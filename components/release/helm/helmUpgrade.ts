@@ -26,6 +26,7 @@ import { secretsPath } from "../../cluster/paths";
 import { helm } from "../../config/commands";
 import { repeatAfterLoss } from "../../cluster/link/linkWatch";
 import { settleRelease } from "./plainHelmRelease";
+import { MODE_DEFAULTS } from "../../chart/modes";
 
 /**
  * How long a revision that this program started may stay pending before its Helm process is considered dead.
@@ -114,12 +115,8 @@ async function withoutRaftDefaults(
 ): Promise<HelmRecord["chart"]> {
   const values = record(chart["values"]);
   if (!wantsRaft({ values })) return chart;
-  const server = {
-    standalone: { enabled: "-" },
-    ha: { enabled: false, raft: { enabled: false, setNodeId: false } },
-  };
   const services = serviceLayer(addedServiceValues(await journal.entries()), true);
-  return { ...chart, values: merged(merged(values, { server }), services) };
+  return { ...chart, values: merged(merged(values, MODE_DEFAULTS), services) };
 }
 
 /**

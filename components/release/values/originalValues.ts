@@ -1,7 +1,7 @@
 import { record } from "../../openbao/openBaoStatus";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import { APPLYING_ANNOTATION, wantsRaft, type Release } from "../release";
 import { at, isMap } from "../../cluster/fields";
+import { OWNED_VALUES } from "../../chart/modes";
 
 /**
  * The annotation that stores the original settings of the Helm values that this program changes

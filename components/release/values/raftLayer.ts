@@ -1,18 +1,17 @@
 import type { Input } from "@pulumi/pulumi";
 import { deliveryInfo } from "../deliveryInfo";
 import type { ReleaseName } from "../release";
+import { raftValues } from "../../chart/modes";
+import { type HelmValues } from "../../chart/values";
 
 /**
  * Returns the layer of Helm values that switches the chart to Raft. With Flux, the layer omits the replica
  * count: step flip sets it to 1 and another layer raises it later, and a field can have only one manager.
  * Without Flux, later layers simply override earlier layers, so the count is included.
  */
-export function raftLayer(raftConfig: Input<string | object>, delivery?: ReleaseName["delivery"]) {
-  const raft = { enabled: true, setNodeId: true, config: raftConfig };
-  const ha = {
-    enabled: true,
-    ...(deliveryInfo({ delivery }).patched === undefined && { replicas: 1 }),
-    raft,
-  };
-  return { server: { standalone: { enabled: false }, ha } };
+export function raftLayer(
+  raftConfig: Input<string | object>,
+  delivery?: ReleaseName["delivery"],
+): HelmValues {
+  return raftValues(raftConfig, deliveryInfo({ delivery }).patched === undefined ? 1 : undefined);
 }

@@ -17,6 +17,7 @@ import { exactPatch } from "./originalValues";
 import { raftLayer } from "./raftLayer";
 import type { HelmTarget } from "../helm/runHelm";
 import { merged } from "./mergeValues";
+import { valueIn, VALUES } from "../../chart/values";
 
 /** The pod label by which the chart's Services select the leader. */
 export const ACTIVE_LABEL = "openbao-active";
@@ -26,20 +27,16 @@ const RBAC = "rbac.authorization.k8s.io";
 const GATEWAY = "gateway.networking.k8s.io";
 
 /**
- * The chart's objects for external access. Each entry has the kind, the path of its Helm values below
- * `server`, and its possible API versions.
+ * The chart's objects for external access. Each entry has the kind, the Helm value that points it at the active
+ * server, and its possible API versions.
  */
-const ROUTES: readonly (readonly [
-  kind: string,
-  values: readonly string[],
-  apiVersions: readonly string[],
-])[] = [
-  ["Ingress", ["ingress"], ["networking.k8s.io/v1"]],
-  ["Route", ["route"], ["route.openshift.io/v1"]],
-  ["HTTPRoute", ["gateway", "httpRoute"], [`${GATEWAY}/v1`]],
+const ROUTES: readonly (readonly [kind: string, toActive: string, apiVersions: readonly string[]])[] = [
+  ["Ingress", VALUES.ingressToActive, ["networking.k8s.io/v1"]],
+  ["Route", VALUES.routeToActive, ["route.openshift.io/v1"]],
+  ["HTTPRoute", VALUES.httpRouteToActive, [`${GATEWAY}/v1`]],
   [
     "TLSRoute",
-    ["gateway", "tlsRoute"],
+    VALUES.tlsRouteToActive,
     ["v1", "v1alpha3", "v1alpha2"].map((version) => `${GATEWAY}/${version}`),
   ],
 ];
@@ -80,21 +77,21 @@ export async function renderedWrites(
 export async function derivedWrites(kube: KubeReader, source: RaftSource): Promise<PlannedWrite[]> {
   const { namespace, set, values, raftConfig } = source;
   const name = nameOf(set);
-  const isOn = (...path: string[]): boolean => String(at(values, ...path)) !== "false";
+  const isOn = (value: string): boolean => String(valueIn(values, value)) !== "false";
   const [service, ui, routes] = await Promise.all([
     findByName<V1Service & KubeObject>(kube, namespace, "Service", ["v1"], name),
-    at(values, "ui", "activeOpenbaoPodOnly") === true &&
+    valueIn(values, VALUES.uiActiveOnly) === true &&
       findByName(kube, namespace, "Service", ["v1"], `${name}-ui`),
     Promise.all(
-      ROUTES.filter(([, path]) => isOn("server", ...path, "activeService")).map(([kind, , versions]) =>
+      ROUTES.filter(([, toActive]) => isOn(toActive)).map(([kind, , versions]) =>
         findByName(kube, namespace, kind, versions, name),
       ),
     ),
   ]);
-  const roles = (["active", "standby"] as const).filter((role) => isOn("server", "service", role, "enabled"));
+  const roles = (["active", "standby"] as const).filter((role) => isOn(VALUES[`${role}ServiceEnabled`]));
   const added = [
-    ...(isOn("server", "ha", "disruptionBudget", "enabled") ? [budget(set)] : []),
-    ...(isOn("server", "serviceAccount", "serviceDiscovery", "enabled") ? discovery(set, namespace) : []),
+    ...(isOn(VALUES.budgetEnabled) ? [budget(set)] : []),
+    ...(isOn(VALUES.serviceDiscoveryEnabled) ? discovery(set, namespace) : []),
     ...(service === undefined ? [] : roles.map((role) => roleService(service, role))),
   ];
   const text = typeof raftConfig === "string" ? raftConfig : JSON.stringify(raftConfig);
@@ -183,8 +180,7 @@ export function replicaWrites(
   const object = { ...set, apiVersion: "apps/v1", kind: "StatefulSet" };
   const scaled = { object, patch: { spec: { replicas } } };
   if (budgetWrite === undefined) return [scaled];
-  const maxUnavailable =
-    at(values, "server", "ha", "disruptionBudget", "maxUnavailable") || (replicas - 1) / 2;
+  const maxUnavailable = valueIn(values, VALUES.budgetMaxUnavailable) || (replicas - 1) / 2;
   const patch = { spec: { maxUnavailable } };
   const isNew = budgetWrite.patch === undefined;
   return [scaled, isNew ? { object: merged(record(budgetWrite.object), patch) } : { ...budgetWrite, patch }];

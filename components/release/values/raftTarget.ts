@@ -41,7 +41,7 @@ export interface RaftTarget {
 }
 
 /**
- * Builds `server.ha.raft.config` from the live standalone config. The standalone config itself stays in the
+ * Builds the config for Raft from the live standalone config. The standalone config itself stays in the
  * release until stage land.
  * @throws ServerConfigError if the config is missing or not supported; KubeError if it cannot be read.
  */
@@ -132,7 +132,7 @@ async function chooseOptions(
 }
 
 /**
- * Returns the server config for file storage: `server.standalone.config` from the Helm values, or the chart's
+ * Returns the server config for file storage: the standalone config from the Helm values, or the chart's
  * default if that is not set.
  */
 export async function sourceConfig(

@@ -1,16 +1,16 @@
 // The Helm values that make the chart's Services route only to ready pods. The migration only ever adds such a
 // value where the user has set none, so the journal's list of the added values is all that a rollback needs
 // (docs/adr/0019-services-route-to-ready-pods.md).
-import { at } from "../../cluster/fields";
 import { isEntryOf, type JournalEntry } from "../../cluster/journal";
-import { OWNED_VALUES } from "../../openbao/config/targetValues";
 import type { StepContext } from "../../run/step";
 import { mergedChanges } from "./mergeValues";
+import { OWNED_VALUES, replicaValues } from "../../chart/modes";
+import { helmValues, pathOf, valueIn, VALUES } from "../../chart/values";
 
 /** The suffixes of the names of the Services that each value governs. */
 const SUFFIXES = {
-  "server.service.publishNotReadyAddresses": ["", "-active", "-standby"],
-  "ui.publishNotReadyAddresses": ["-ui"],
+  [VALUES.servicePublishesNotReady]: ["", "-active", "-standby"],
+  [VALUES.uiPublishesNotReady]: ["-ui"],
 } as const;
 
 export type ServiceValue = keyof typeof SUFFIXES;
@@ -24,19 +24,17 @@ export function servicesOf(value: ServiceValue, release: string): string[] {
 
 /** Returns the Service values that these Helm values set, whether to true or to false. */
 export function serviceValuesIn(values: unknown): ServiceValue[] {
-  return SERVICE_VALUES.filter((name) => at(values, ...name.split(".")) !== undefined);
+  return SERVICE_VALUES.filter((name) => valueIn(values, name) !== undefined);
 }
 
 /** Returns nested Helm values that set each of `names` to `to`. The value null removes them. */
 export function serviceLayer(names: readonly string[], to: boolean | null = false): Record<string, unknown> {
-  return names
-    .map((name) => name.split(".").reduceRight<unknown>((inner, key) => ({ [key]: inner }), to))
-    .reduce<Record<string, unknown>>((all, one) => mergedChanges(all, one as typeof all), {});
+  return helmValues(Object.fromEntries(names.map((name) => [name, to])));
 }
 
 /** Returns the Helm values of stage replicas. */
 export function replicasLayer(replicas: number, names: readonly ServiceValue[]): Record<string, unknown> {
-  return mergedChanges({ server: { ha: { replicas } } }, serviceLayer(names));
+  return mergedChanges(replicaValues(replicas), serviceLayer(names));
 }
 
 /** Returns the Service values that this migration has added, or has begun to add. */
@@ -47,5 +45,5 @@ export function addedServiceValues(entries: readonly JournalEntry[]): ServiceVal
 
 /** Returns the paths of all Helm values that this migration sets. */
 export async function ownedValues({ journal }: StepContext): Promise<(readonly string[])[]> {
-  return [...OWNED_VALUES, ...addedServiceValues(await journal.entries()).map((name) => name.split("."))];
+  return [...OWNED_VALUES, ...addedServiceValues(await journal.entries()).map(pathOf)];
 }

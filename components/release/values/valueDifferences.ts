@@ -33,7 +33,7 @@ export function valueDifferences(
   return all.filter(({ path }) => only.some((prefix) => within(prefix, path)));
 }
 
-/** Formats a difference for a report, such as `server.ha.replicas (different)`. */
+/** Formats a difference for a report, as `PATH (different)`, for example. */
 export function differenceLine({ path, kind }: ValueDifference): string {
   return `${path.join(".") || "(all)"} (${kind})`;
 }

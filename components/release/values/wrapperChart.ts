@@ -2,6 +2,7 @@
 // Such a chart passes on only the values below the dependency's name.
 import { parse } from "yaml";
 import { at, labelsAt, listAt, textAt } from "../../cluster/fields";
+import { VALUES } from "../../chart/values";
 
 const OFFICIAL_CHART = "openbao";
 
@@ -23,9 +24,9 @@ export function detectWrapper(statefulSet: unknown, application?: unknown): Wrap
   if (dependency === undefined) return undefined;
   const sources = helmSources(application);
   if (sources.some((source) => chartName(source) === dependency)) return undefined;
-  if (sources.some((source) => setsValue(source, [dependency, "server"])))
+  if (sources.some((source) => setsValue(source, [dependency, VALUES.server])))
     return { dependency, isCertain: true };
-  if (sources.some((source) => setsValue(source, ["server"]))) return undefined;
+  if (sources.some((source) => setsValue(source, [VALUES.server]))) return undefined;
   if (sources.length === 0 && dependency === OFFICIAL_CHART) return undefined;
   return {
     dependency,

@@ -19,6 +19,7 @@ import { clean } from "../../text/text";
 import { kubectl } from "../../config/commands";
 import { ifForbidden } from "../../release/ifForbidden";
 import { problem, PROVEN, unproven, type Findings } from "./findings";
+import { VALUES } from "../../chart/values";
 
 export interface Placement extends Findings {
   /** The node of the running pod, unless it is known not to take the next pod. */
@@ -79,7 +80,7 @@ function remedyFor(node: string, reason: string): RemedyPart[] {
     return ["When the node's maintenance is over, uncordon it:", kubectl(["uncordon", node], "cluster")];
   if ([SPREAD_RULE, APART_RULE].some((rule) => reason.startsWith(`would break ${rule}`)))
     return [
-      "Correct the rule in server.topologySpreadConstraints or server.affinity so that it no longer selects the other pods, and apply the Helm values. Or move those pods to another node. This shows the pods with their nodes and labels:",
+      `Correct the rule in ${VALUES.topologySpreadConstraints} or ${VALUES.affinity} so that it no longer selects the other pods, and apply the Helm values. Or move those pods to another node. This shows the pods with their nodes and labels:`,
       kubectl(["get", "pods", "--output", "wide", "--show-labels"]),
     ];
   return [

@@ -8,7 +8,7 @@ import { valuesLayer } from "./valuesLayer";
 const TYPE = "openbao-migration:components:OpenBaoRelease";
 
 export interface OpenBaoReleaseArgs extends ReleaseName {
-  /** The Helm value `server.ha.raft.config`: the server's existing config with a changed storage stanza. */
+  /** The Helm value with the config for Raft: the server's existing config with a changed storage stanza. */
   readonly raftConfig: pulumi.Input<string | object>;
   /**
    * True once the live release is on Raft. From then on Git determines the values, and Pulumi ignores changes
@@ -18,7 +18,7 @@ export interface OpenBaoReleaseArgs extends ReleaseName {
 }
 
 /**
- * The Helm values that switch the release from standalone mode to `ha.raft`. Step flip makes sure that they
+ * The Helm values that switch the release from standalone mode to Raft. Step flip makes sure that they
  * are applied.
  */
 export class OpenBaoRelease extends pulumi.ComponentResource {

@@ -8,7 +8,7 @@ const TYPE = "openbao-migration:components:ReplicaChange";
 
 export interface ReplicaChangeArgs extends ReleaseName {
   /**
-   * The Helm value `server.ha.replicas`. It must be a number, because the chart renders 3 replicas for any
+   * The replica count in the Helm values. It must be a number, because the chart renders 3 replicas for any
    * other type (I35).
    */
   readonly replicas: number;

@@ -5,6 +5,7 @@ import { pauseIfLeftResumed } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { rememberObjects } from "../../release/edits/objectsBefore";
 import { keepFileConfig } from "../../release/pause/fileConfig";
+import { mergedChanges } from "../../release/values/mergeValues";
 import { raftLayer } from "../../release/values/raftLayer";
 import { raftTarget } from "../../release/values/raftTarget";
 import { Refused, type StepContext } from "../../run/step";
@@ -16,6 +17,7 @@ import { isBlockedByGuard, setGuard } from "../../server/volumeGuard";
 import { convergeRelease } from "../convergeRelease";
 import { refuseLosingEdits } from "../editGuard";
 import { askForRaftValues } from "./awaitRaftValues";
+import { replicaValues } from "../../chart/modes";
 
 /**
  * Has the Helm values for Raft applied, with the settings that the store needs now.
@@ -29,9 +31,9 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
   if (isRendered && current.valuesSelectRaft && isGoingDown(ctx, current)) return pauseIfLeftResumed(ctx);
   await recordOldObjects(ctx);
   const store = { ...storeFacts(await journal.entries()), isBeforeCopy: true };
-  const { server } = raftLayer(await raftTarget(kube, input, current.release, store), input.delivery);
+  const layer = raftLayer(await raftTarget(kube, input, current.release, store), input.delivery);
   // Set the replicas explicitly. The chart's default is 3, which would start two empty nodes at once (H5).
-  const values = { server: { ...server, ha: { ...server.ha, replicas: 1 } } };
+  const values = mergedChanges(layer, replicaValues(1));
   if (!isRendered || !delivery.isApplied(current.release))
     await setGuard(ctx, "raft", current.pod0?.spec?.nodeName);
   if (delivery.userAppliesValues) {

@@ -14,6 +14,7 @@ import { refuseUnplannedChanges } from "../editGuard";
 import { recordOldObjects } from "./applyRaftValues";
 import { askForRaftValues, describeMissingValues } from "./awaitRaftValues";
 import { withdrawAfter } from "./withdrawRaftValues";
+import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -54,7 +55,7 @@ export const askRaftValues: Step<"ask-raft-values"> = {
       return {
         state: "refuse",
         hazard: "F91",
-        why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the Helm values for Raft are applied. Set server.updateStrategyType to OnDelete, the chart's default, and apply that change first`,
+        why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so the server would stop as soon as the Helm values for Raft are applied. Set ${VALUES.updateStrategyType} to OnDelete, the chart's default, and apply that change first`,
       };
     }
     return { state: "todo", observed: { node: current.pod0?.spec?.nodeName, moved: current.isMigrated } };

@@ -10,6 +10,7 @@ import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { refuseOverriddenValues } from "../editGuard";
+import { VALUES } from "../../chart/values";
 
 /** How often the waiting step looks for new edits, which the user's apply would undo, too, and for a post-renderer. */
 const REFRESH_SECONDS = 3;
@@ -56,11 +57,11 @@ export async function describeMissingValues(ctx: StepContext): Promise<string | 
   if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
   const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
   if (!isRenderedFrom(await renderedText(ctx), wanted))
-    return "the config in the server's ConfigMap differs from server.ha.raft.config in the values that are shown above";
+    return `the config in the server's ConfigMap differs from ${VALUES.raftConfig} in the values that are shown above`;
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1)
-    return `the StatefulSet has ${replicas} replicas: set server.ha.replicas to 1 until stage replicas`;
+    return `the StatefulSet has ${replicas} replicas: set ${VALUES.replicas} to 1 until stage replicas`;
   return hasNodeId(statefulSet.spec?.template)
     ? undefined
-    : "the pods get no node id: set server.ha.raft.setNodeId to true";
+    : `the pods get no node id: set ${VALUES.setNodeId} to true`;
 }

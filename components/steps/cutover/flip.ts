@@ -17,6 +17,7 @@ import { wantedReplicas } from "../../release/release";
 import { rendersRaft } from "../../server/renderedConfig";
 import { readStatefulSet } from "../../server/serverPods";
 import { scale } from "../../server/podControl";
+import { replicaValues } from "../../chart/modes";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -73,7 +74,7 @@ export const flip: Step<"flip"> = {
     // Set the replicas explicitly. The chart's default is 3, which would start three empty nodes at once
     // (H5).
     if (!current.isMigrated && wantedReplicas(current.release) !== 1)
-      await deliveryOf(ctx.input).patchValues(ctx, { server: { ha: { replicas: 1 } } });
+      await deliveryOf(ctx.input).patchValues(ctx, replicaValues(1));
     const applied = !current.isMigrated && (await onlyNeedsScaling(ctx, current));
     if (applied && (await mayHaveServed(ctx, current))) await repeatMigrateJob(ctx);
     await (applied ? pauseIfLeftResumed(ctx) : convergeRelease(ctx, { storage: "raft" }, true));

@@ -21,6 +21,7 @@ import { asRefusal, wantedSeal } from "./wantedSeal";
 import { untilApplied } from "../../release/untilApplied";
 import { handBackObjects } from "../../release/handBack";
 import { refuseLosingEdits } from "../editGuard";
+import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -51,7 +52,7 @@ export const sealValues: Step<"seal-values"> = {
     return {
       state: "refuse",
       hazard: "F91",
-      why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so all servers would restart at once, and without the old key. Set server.updateStrategyType to OnDelete, the chart's default, and apply that change`,
+      why: `the StatefulSet has updateStrategy ${strategy ?? "RollingUpdate"}, so all servers would restart at once, and without the old key. Set ${VALUES.updateStrategyType} to OnDelete, the chart's default, and apply that change`,
     };
   },
 

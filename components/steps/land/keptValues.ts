@@ -10,9 +10,9 @@ import { snippetOf } from "../../config/remedy";
 import { writeValuesFile } from "../../release/values/valuesFile";
 import { merged } from "../../release/values/mergeValues";
 import { ownedValues } from "../../release/values/serviceValues";
+import { helmValues, VALUES } from "../../chart/values";
 
-const HIDDEN =
-  '# server.ha.raft.config is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file';
+const HIDDEN = `# ${VALUES.raftConfig} is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file`;
 
 /**
  * Prints the migration's Helm values, as Helm has applied them, so that the user can save them. This replaces
@@ -42,7 +42,7 @@ export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-gi
   }
   const config = haRaftConfig(values);
   const secret = config !== undefined && containsCredential(config);
-  const shown = secret ? merged(values, { server: { ha: { raft: { config: null } } } }) : values;
+  const shown = secret ? merged(values, helmValues({ [VALUES.raftConfig]: null })) : values;
   ctx.log(`${keepValues}:`, [snippetOf(`${secret ? `${HIDDEN}\n` : ""}${toYaml(shown)}`)]);
   return { values: "shown" };
 }

@@ -8,7 +8,7 @@ import { wantedReplicas, wantsRaft, type Release } from "../../release/release";
 import { amount } from "../../text/text";
 import type { Drift } from "../../release/landing";
 import { gitValuesOf } from "../../checkout/gitValues";
-import { STANDALONE_CONFIG } from "../../openbao/config/targetValues";
+import { pathOf, VALUES } from "../../chart/values";
 
 export interface ValuesComparison {
   readonly drift: readonly Drift[];
@@ -60,7 +60,7 @@ export async function compareLandedValues(ctx: StepContext, release: Release): P
   for (const one of valueDifferences(landed, release.values)) {
     // The commit has removed this unused value. It stays in the release until the next Helm upgrade, or for as
     // long as another field manager shares it.
-    if (one.kind === "missing" && isDeepStrictEqual(one.path, STANDALONE_CONFIG)) continue;
+    if (one.kind === "missing" && isDeepStrictEqual(one.path, pathOf(VALUES.standaloneConfig))) continue;
     if (owned.has(key(one)) || rules.isDrift?.(one)) {
       const by = rules.writersOf?.(one.path);
       const field = [landing.valuesField, ...one.path].join(".");
@@ -84,7 +84,7 @@ function checkStillRaft({ input }: StepContext, release: Release, { kind }: Deli
   if (wantsRaft(release) && wantedReplicas(release) === input.replicas) return [];
   const object = `${kind} ${release.name}`;
   return [
-    { part: "values", object, field: "server.ha", how: `not Raft with ${amount(input.replicas, "node")}` },
+    { part: "values", object, field: VALUES.ha, how: `not Raft with ${amount(input.replicas, "node")}` },
   ];
 }
 

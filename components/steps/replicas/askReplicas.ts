@@ -15,6 +15,7 @@ import { amount } from "../../text/text";
 import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
 import { rememberObjects } from "../../release/edits/objectsBefore";
+import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -59,7 +60,7 @@ export const askReplicas: Step<"ask-replicas"> = {
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
     const added = addedServiceValues(await ctx.journal.entries());
     await showValues(ctx, why, "set", replicasLayer(replicas, added));
-    const what = `your tool to apply server.ha.replicas: ${replicas}`;
+    const what = `your tool to apply ${VALUES.replicas}: ${replicas}`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const now = await replicasNow(ctx);
       return now === replicas ? { value: true } : { seen: `the StatefulSet has ${amount(now, "replica")}` };

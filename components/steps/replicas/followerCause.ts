@@ -3,7 +3,8 @@
 import type { CoreV1Event, V1Container, V1Pod } from "@kubernetes/client-node";
 import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { END_THE_HOOK, unfinishedHooks } from "../../cluster/postStartHook";
+import { unfinishedHooks } from "../../cluster/postStartHook";
+import { END_THE_HOOK } from "../../server/podTrouble";
 import { ACCEPT_FOLLOWERS } from "../../cluster/readinessProbe";
 import { lastingContainers, serverContainer, statusOfContainer } from "../../cluster/serverContainer";
 import { docsPath } from "../../config/commands";
@@ -12,6 +13,7 @@ import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { findPod } from "../../server/serverPods";
 import { probedContainers } from "./probeWatch";
+import { VALUES } from "../../chart/values";
 
 export interface FollowerCause {
   readonly why: string;
@@ -79,9 +81,7 @@ function probeCause(
   const kind = killer ?? kinds.filter(Boolean).join(" or ");
   const where = `container ${container.name} in ${pod.metadata?.name}`;
   const isInChart = kind === "liveness" && container === serverContainer(pod.spec?.containers);
-  const value = container.livenessProbe?.exec
-    ? "server.livenessProbe.execCommand"
-    : "server.livenessProbe.path";
+  const value = container.livenessProbe?.exec ? VALUES.livenessCommand : VALUES.livenessPath;
   return {
     isCertain: killer !== undefined,
     why:

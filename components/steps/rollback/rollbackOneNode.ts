@@ -21,6 +21,8 @@ import { addedServiceValues, serviceLayer } from "../../release/values/serviceVa
 import { mergedChanges } from "../../release/values/mergeValues";
 import { stopFollowerPods, scale } from "../../server/podControl";
 import { refuseLosingEdits } from "../editGuard";
+import { replicaValues } from "../../chart/modes";
+import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -28,7 +30,7 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-const ONE_REPLICA = { server: { ha: { replicas: 1 } } };
+const ONE_REPLICA = replicaValues(1);
 
 export const rollbackOneNode: Step<"rollback-one-node"> = {
   id: "rollback-one-node",
@@ -109,7 +111,7 @@ async function askForOneReplica(ctx: StepContext): Promise<void> {
   );
   if (added.length > 0)
     ctx.log(`in the same change, remove ${added.join(" and ")}, which a single server does not need`);
-  const what = "your deployment tool to apply server.ha.replicas: 1";
+  const what = `your deployment tool to apply ${VALUES.replicas}: 1`;
   await until(what, ctx.input.podTimeoutSeconds, async () => {
     const now = await replicasNow(ctx);
     return now === 1 ? { value: true } : { seen: `the StatefulSet has ${now} replicas` };

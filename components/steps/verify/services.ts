@@ -9,6 +9,7 @@ import { untilServer } from "../../server/crashLog";
 import { podsBehind, listEndpointSlices } from "../../server/endpoints";
 import { readServerState, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
+import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -72,7 +73,7 @@ export const services: Step<"services", Facts<"services">> = {
       // missing.
       if (slices.length === 0)
         return {
-          seen: `no EndpointSlice: is there a Service ${name} (chart value server.service.active.enabled)?`,
+          seen: `no EndpointSlice: is there a Service ${name} (chart value ${VALUES.activeServiceEnabled})?`,
         };
       const names = podsBehind(slices);
       return names.length === 1 ? { value: names } : { seen: names.join(", ") || "none" };

@@ -8,9 +8,11 @@ import {
   valueDifferences,
 } from "../../../components/release/values/valueDifferences";
 import { raftConfig } from "../../../components/openbao/config/raftConfig";
-import { OWNED_VALUES, standaloneConfig } from "../../../components/openbao/config/targetValues";
+import { standaloneConfig } from "../../../components/openbao/config/targetValues";
 import { raftLayer } from "../../../components/release/values/raftLayer";
 import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles";
+import { OWNED_VALUES } from "../../../components/chart/modes";
+import { merged } from "../../../components/release/values/mergeValues";
 
 const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
 
@@ -51,18 +53,14 @@ describe("renderValues", () => {
     renderValues(source, FILES, variablesOf(variables, "vars.yaml"));
 
   it("gives, of the landed files, what the flip put on the live release", () => {
-    const before = render(HELM_RELEASE, VARIABLES) as { server: { ha?: unknown; standalone: object } };
+    const before = render(HELM_RELEASE, VARIABLES) as Record<string, unknown>;
     const names = { release: "openbao", namespace: "openbao", replicas: 3 };
     const layer = raftLayer(raftConfig(standaloneConfig(before)!, names));
-    layer.server.standalone = { ...before.server.standalone, ...layer.server.standalone };
     // The count is the second layer's.
-    before.server = { ...before.server, ...layer.server, ha: { ...layer.server.ha, replicas: 3 } };
+    const live = merged(merged(before, layer), { server: { ha: { replicas: 3 } } });
     const after = render(HELM_RELEASE_RAFT, VARIABLES.replace('"1"', '"3"'));
-    assert.deepEqual(valueDifferences(after, before, OWNED_VALUES), []);
-    assert.equal(
-      (before as unknown as { server: { dataStorage: { size: string } } }).server.dataStorage.size,
-      "10Gi",
-    );
+    assert.deepEqual(valueDifferences(after, live, OWNED_VALUES), []);
+    assert.equal((live as { server: { dataStorage: { size: string } } }).server.dataStorage.size, "10Gi");
   });
 
   it("reads numbers and words as Kubernetes does", () => {

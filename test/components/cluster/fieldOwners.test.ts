@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { FIELD_MANAGER } from "../../../components/cluster/kubeClient";
 import { OUR_MANAGERS, ownersOf } from "../../../components/cluster/fieldOwners";
 import { fieldChecks } from "../../../components/gate/deliveries/flux/fieldChecks";
-import { OWNED_VALUES } from "../../../components/openbao/config/targetValues";
 import { OpenBaoRelease } from "../../../components/stages/resources/openBaoRelease";
 import { ReplicaChange } from "../../../components/stages/resources/replicaChange";
 import { OWNERS_ANNOTATION, WRITTEN_FIELDS } from "../../../components/release/flux/fieldConflicts";
@@ -16,6 +15,7 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { OWNED_VALUES } from "../../../components/chart/modes";
 
 const T0 = "2026-11-24T07:00:00Z";
 const T1 = "2026-11-24T08:30:00Z";

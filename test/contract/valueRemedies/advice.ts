@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
+import { VALUES } from "../../../components/chart/values";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 
 export interface Mention {
@@ -30,7 +31,19 @@ function mentionsIn(file: string, text: string, context: string): Mention[] {
     );
 }
 
-function mentionsInCode(file: string, source: string): Mention[] {
+/** Matches a reference to `VALUES`, except where the code only reads or writes the value. */
+const IN_ADVICE = /(?<!valueIn\([^()]*|pathOf\(|isOn\(|hasService\(|\[[\w., ]*)VALUES\.(\w+)/g;
+
+/** Replaces each reference to `VALUES` in a message with the value's path. The gate and the steps also pass paths to messages. */
+function withValuesSpelled(file: string, source: string): string {
+  const textOf = (key: string): string => VALUES[key as keyof typeof VALUES];
+  const spelled = source.replace(/\$\{VALUES\.(\w+)\}/g, (_, key: string) => textOf(key));
+  return /^components\/(?:gate|steps)\//.test(file)
+    ? spelled.replace(IN_ADVICE, (_, key: string) => `"${textOf(key)}"`)
+    : spelled;
+}
+
+export function mentionsInCode(file: string, source: string): Mention[] {
   const found: Mention[] = [];
   const visit = (node: ts.Node): void => {
     if (ts.isStringLiteralLike(node) || ts.isTemplateExpression(node)) {
@@ -53,7 +66,9 @@ export function findMentions(): Mention[] {
   // checks.md is generated from the remedies in components/.
   const pages = filesIn("docs", ".md", false).filter(([file]) => file !== "docs/checks.md");
   return [
-    ...filesIn("components", ".ts").flatMap(([file, text]) => mentionsInCode(file, text)),
+    ...filesIn("components", ".ts")
+      .filter(([file]) => !file.startsWith("components/chart/"))
+      .flatMap(([file, text]) => mentionsInCode(file, withValuesSpelled(file, text))),
     ...pages.flatMap(([file, text]) =>
       text.split(/\n(?:\n|(?=[-|] ))/).flatMap((part) => mentionsIn(file, part, part)),
     ),

@@ -14,7 +14,6 @@ import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { land } from "../../../components/checkout/landing";
 import { valueDifferences } from "../../../components/release/values/valueDifferences";
 import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
-import { OWNED_VALUES } from "../../../components/openbao/config/targetValues";
 import { appliedSince, type Kustomization } from "../../../components/release/flux/fluxObjects";
 import { recordBefore, writersOf } from "../../../components/release/pause/pauseRecord";
 import { pauseAll } from "../../../components/release/pause/pausing";
@@ -32,6 +31,7 @@ import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import { locate } from "../../../rehearsal/tools/locate";
 import { partOf } from "../../../rehearsal/tools/toolList";
 import { merged } from "../../../components/release/values/mergeValues";
+import { OWNED_VALUES } from "../../../components/chart/modes";
 
 /*
  * What pausing and resuming rely on in Flux's kustomize-controller, on a live API server: CONTRACT_KUBECONFIG, by

@@ -21,6 +21,7 @@ import { kubectl, setConfig } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
 import { stayWithOneNode, showQuotas } from "../shared/remedyParts";
 import { wholeSecurityContext } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 const JOB_REMEDY: readonly RemedyPart[] = [
   "If a ResourceQuota is too small, raise it during the migration. This shows how much of it is used:",
@@ -111,7 +112,7 @@ export const admissionChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => [
       "If the finding names a quota, raise it. If it names a LimitRange or a policy, change the Helm values so that the pod meets that rule, or exempt the servers from it.",
-      "If it names PodSecurity, change server.statefulSet.securityContext in the Helm values so that the pod meets the rule.",
+      `If it names PodSecurity, change ${VALUES.securityContext} in the Helm values so that the pod meets the rule.`,
       ...wholeSecurityContext(config, state, {}),
       "Or relax the namespace's label pod-security.kubernetes.io/enforce. This shows the labels:",
       kubectl(["get", "namespace", config.namespace, "--show-labels"], "cluster"),

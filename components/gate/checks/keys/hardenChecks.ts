@@ -16,6 +16,7 @@ import { docsPath } from "../../../config/commands";
 import { writePolicy } from "../shared/remedyParts";
 import { isEntryOf } from "../../../cluster/journal";
 import { USE_A_SECRET } from "../../../openbao/config/literalCredentials";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks the preconditions of the optional stage harden, which replaces the stored unseal key and can revoke
@@ -52,7 +53,7 @@ export const hardenChecks: readonly Check[] = [
         );
       });
     },
-    remedy: `Correct the files that the config key harden.seal names (${docsPath("seals.md")} has an example). The Helm value server.updateStrategyType must be OnDelete.`,
+    remedy: `Correct the files that the config key harden.seal names (${docsPath("seals.md")} has an example). The Helm value ${VALUES.updateStrategyType} must be OnDelete.`,
   },
   {
     id: "harden-credential",

@@ -2,6 +2,7 @@ import { failIfAny, fail, pass, judgeObserved, judgeExisting, type Check } from 
 import { valueOr } from "../../read/observed";
 import { isDataMigrated } from "../../derived/progress";
 import { allowedDisruptions, resolvePodCount } from "../../../cluster/budget";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks the PodDisruptionBudget, which limits how many servers a node drain may evict at once. The step that
@@ -24,7 +25,7 @@ export const budgetChecks: readonly Check[] = [
     judge: (state, { release }) => {
       const isChartBudgetOff = valueOr(state.release, undefined)?.pdbOff === true;
       const expected = isChartBudgetOff
-        ? "one PodDisruptionBudget of your own, because server.ha.disruptionBudget.enabled disables the chart's budget"
+        ? `one PodDisruptionBudget of your own, because ${VALUES.budgetEnabled} disables the chart's budget`
         : `at most one PodDisruptionBudget, named "${release}" (the chart creates it)`;
       // The chart only creates its budget once the Helm values select Raft. From then on a budget must exist,
       // because step apply-replicas refuses to add servers without one.
@@ -38,8 +39,7 @@ export const budgetChecks: readonly Check[] = [
         return fail(serverBudgets.join(", ") || "none", expected);
       });
     },
-    remedy:
-      "Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set server.ha.disruptionBudget.enabled to true in the Helm values. If it is true already, create the chart's budget again from the release's rendered manifest.",
+    remedy: `Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set ${VALUES.budgetEnabled} to true in the Helm values. If it is true already, create the chart's budget again from the release's rendered manifest.`,
   },
   // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; github.com/devantler-tech/platform#2028.
   {
@@ -75,7 +75,6 @@ export const budgetChecks: readonly Check[] = [
         }),
       );
     },
-    remedy:
-      "Remove server.ha.disruptionBudget.maxUnavailable from the Helm values, so that the chart computes it from the replicas. In a PodDisruptionBudget of your own, set maxUnavailable to 1.",
+    remedy: `Remove ${VALUES.budgetMaxUnavailable} from the Helm values, so that the chart computes it from the replicas. In a PodDisruptionBudget of your own, set maxUnavailable to 1.`,
   },
 ];

@@ -15,6 +15,7 @@ import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
 import { keepRest, serverValues } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Pod annotations that encourage an eviction, each with the value that has that effect. `undefined` means any
@@ -57,8 +58,7 @@ export const evictionChecks: readonly Check[] = [
         return set.updateStrategy === "OnDelete" ? pass(found, expected) : fail(found, expected);
       });
     },
-    remedy:
-      "Set the Helm value server.updateStrategyType to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.",
+    remedy: `Set the Helm value ${VALUES.updateStrategyType} to OnDelete, which is the chart's default, and apply it. That change restarts no pod, and you can undo it after stage land.`,
   },
   // See kubernetes/autoscaler vertical-pod-autoscaler, update modes.
   {
@@ -133,12 +133,13 @@ export const evictionChecks: readonly Check[] = [
     },
     remedy: (config) => [
       "During the migration, suspend the descheduler, uncordon the named nodes, and give the pods these annotations in the Helm values:",
-      ...serverValues(config, [
-        "annotations:",
-        '  cluster-autoscaler.kubernetes.io/safe-to-evict: "false"',
-        '  karpenter.sh/do-not-disrupt: "true"',
-      ]),
-      keepRest("server.annotations"),
+      ...serverValues(config, {
+        [VALUES.annotations]: [
+          'cluster-autoscaler.kubernetes.io/safe-to-evict: "false"',
+          'karpenter.sh/do-not-disrupt: "true"',
+        ],
+      }),
+      keepRest(VALUES.annotations),
       `Remove the annotation ${ASKS_FOR_EVICTION} if the finding names it. If a node is about to be removed, exclude it from your autoscaler's scale-down, or wait until the server runs on another node.`,
     ],
   },

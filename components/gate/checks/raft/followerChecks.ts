@@ -1,4 +1,4 @@
-import { END_THE_HOOK } from "../../../cluster/postStartHook";
+import { END_THE_HOOK } from "../../../server/podTrouble";
 import { ACCEPT_FOLLOWERS, failsStandby } from "../../../cluster/readinessProbe";
 import type { StatefulSetView } from "../../../cluster/readWorkload";
 import { own } from "../../../config/commands";
@@ -24,6 +24,7 @@ import {
 } from "../check";
 import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
 
@@ -78,8 +79,8 @@ export const followerChecks: readonly Check[] = [
       });
     }),
     remedy: (config) => [
-      'Remove the initialisation from the script (server.postStart, server.extraContainers or server.extraInitContainers), because the store is initialised already. Let the script read its key from the key Secret, mounted with server.volumes and server.volumeMounts. End it with "exit 0" after a few attempts, because a follower accepts no key before it has reached the leader.',
-      keepRest("server.volumes", "server.volumeMounts"),
+      `Remove the initialisation from the script (${VALUES.postStart}, ${VALUES.extraContainers} or ${VALUES.extraInitContainers}), because the store is initialised already. Let the script read its key from the key Secret, mounted with ${VALUES.volumes} and ${VALUES.volumeMounts}. End it with "exit 0" after a few attempts, because a follower accepts no key before it has reached the leader.`,
+      keepRest(VALUES.volumes, VALUES.volumeMounts),
       applyValues(config),
       ...stayWithOneNode(),
     ],
@@ -129,14 +130,13 @@ export const followerChecks: readonly Check[] = [
       if (address === undefined || isOwnName(address, config.release))
         return pass("the servers can reach each other", expected);
       const remedy = [
-        "Remove server.ha.clusterAddr from the Helm values, and BAO_CLUSTER_ADDR from server.extraEnvironmentVars.",
+        `Remove ${VALUES.clusterAddr} from the Helm values, and BAO_CLUSTER_ADDR from ${VALUES.extraEnvironmentVars}.`,
         applyValues(config),
         ...stayWithOneNode(),
       ];
       return fail(`BAO_CLUSTER_ADDR is ${address}`, expected, remedy);
     }),
-    remedy:
-      'Let the listener use "[::]:8200" and "[::]:8201", and leave server.ha.clusterAddr at the chart\'s default.',
+    remedy: `Let the listener use "[::]:8200" and "[::]:8201", and leave ${VALUES.clusterAddr} at the chart's default.`,
   },
   // See kubernetes.io, DNS for Services and Pods: Pod's DNS Policy.
   {
@@ -186,13 +186,13 @@ export const followerChecks: readonly Check[] = [
       const host = written ?? first + (routeBypassingProxy(proxy, config).joinDomain ?? "");
       if (!usesProxy(proxy, host, config)) return pass(`${host} is reached directly`, expected);
       const remedy = [
-        `Add ${host.slice(host.indexOf("."))} to NO_PROXY of the server (server.extraEnvironmentVars). ${KEEP_NO_PROXY}`,
+        `Add ${host.slice(host.indexOf("."))} to NO_PROXY of the server (${VALUES.extraEnvironmentVars}). ${KEEP_NO_PROXY}`,
         applyValues(config),
       ];
       return fail(`the pods have a proxy, and NO_PROXY does not cover ${host}`, expected, remedy);
     }),
     remedy: ({ release }) =>
-      `Add .${release}-internal to NO_PROXY of the server (server.extraEnvironmentVars). ${KEEP_NO_PROXY}`,
+      `Add .${release}-internal to NO_PROXY of the server (${VALUES.extraEnvironmentVars}). ${KEEP_NO_PROXY}`,
   },
   // See openbao.org/api-docs/system/health.
   {
@@ -223,7 +223,7 @@ export const followerChecks: readonly Check[] = [
       });
     }),
     remedy: (config) => [
-      `Change server.livenessProbe.path, or the probe that the finding names. ${ACCEPT_FOLLOWERS}`,
+      `Change ${VALUES.livenessPath}, or the probe that the finding names. ${ACCEPT_FOLLOWERS}`,
       applyValues(config),
     ],
   },
@@ -248,10 +248,7 @@ export const followerChecks: readonly Check[] = [
         return notApplicable("no pod waits for a standby that is never Ready");
       return fail(`${podManagementPolicy}, and ${readinessPath}, which a standby answers with 429`, expected);
     }),
-    remedy: (config) => [
-      "Add standbyok=true to the query of server.readinessProbe.path.",
-      applyValues(config),
-    ],
+    remedy: (config) => [`Add standbyok=true to the query of ${VALUES.readinessPath}.`, applyValues(config)],
   },
   // See openbao.org/api-docs/system/health; openbao-helm templates/server-service.yaml.
   {
@@ -296,8 +293,7 @@ export const followerChecks: readonly Check[] = [
         remedy,
       );
     },
-    remedy:
-      'Set server.readinessProbe.path to "/v1/sys/health?standbyok=true", and server.service.publishNotReadyAddresses and ui.publishNotReadyAddresses to false. Before that, let every unsealer address each pod. The finding prints the change for your release.',
+    remedy: `Set ${VALUES.readinessPath} to "/v1/sys/health?standbyok=true", and ${VALUES.servicePublishesNotReady} and ${VALUES.uiPublishesNotReady} to false. Before that, let every unsealer address each pod. The finding prints the change for your release.`,
   },
   // See openbao physical/raft/raft_autopilot_promoter.go.
   {
@@ -354,7 +350,7 @@ function findDnsProblem(
   if (pinned !== undefined)
     return {
       found: `hostAliases gives ${pinned} a fixed address`,
-      remedy: "Remove that name from server.hostAliases.",
+      remedy: `Remove that name from ${VALUES.hostAliases}.`,
     };
   if (dnsPolicy === "ClusterFirstWithHostNet" || (dnsPolicy === "ClusterFirst" && !hostNetwork))
     return undefined;
@@ -366,7 +362,6 @@ function findDnsProblem(
     };
   return {
     found: "hostNetwork is on without dnsPolicy ClusterFirstWithHostNet, so the pods use the node's DNS",
-    remedy:
-      "Set server.hostNetwork to false. Clients outside the cluster then need an Ingress or server.service.type NodePort. The chart has no value for dnsPolicy, but a post-renderer can set it to ClusterFirstWithHostNet instead.",
+    remedy: `Set ${VALUES.hostNetwork} to false. Clients outside the cluster then need an Ingress or ${VALUES.serviceType} NodePort. The chart has no value for dnsPolicy, but a post-renderer can set it to ClusterFirstWithHostNet instead.`,
   };
 }

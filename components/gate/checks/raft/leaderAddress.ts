@@ -10,6 +10,7 @@ import type { RemedyPart } from "../../../config/remedy";
 import { serverNameAmong } from "../../diagnosis/silentServer";
 import { serverValues } from "../shared/valuesRemedy";
 import { applyValues } from "../shared/remedyParts";
+import { VALUES } from "../../../chart/values";
 
 /** The chart defines this variable before BAO_API_ADDR, so Kubernetes expands it there. HOSTNAME comes too late. */
 const POD_NAME = "$(BAO_K8S_POD_NAME)";
@@ -44,7 +45,7 @@ export function advertiseCoveredName(config: MigrationConfig, names = ""): Remed
           "Then let each server advertise its own name:",
         ]
       : ["Let each server advertise its own name, which the certificate covers:"]),
-    ...serverValues(config, ["ha:", `  apiAddr: https://${host}:8200`]),
+    ...serverValues(config, { [VALUES.apiAddr]: `https://${host}:8200` }),
     `${applyValues(config)} Do not restart the server. The migration does that, and until then check pod-revision reports the pending change.`,
     `Or change nothing here, and set BAO_TLS_SERVER_NAME=${serverNameAmong(dnsNames, config) ?? "A_NAME_IN_THE_CERTIFICATE"} in the environment of each Go client. Vault's client calls that variable VAULT_TLS_SERVER_NAME.`,
   ];

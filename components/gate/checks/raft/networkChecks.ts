@@ -24,6 +24,7 @@ import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks that the cluster has enough nodes for the servers, and that network policies and Services let the
@@ -75,13 +76,8 @@ export const networkChecks: readonly Check[] = [
       );
     }),
     remedy: (config, now) => [
-      "Add, uncordon or label nodes, or change server.nodeSelector, server.tolerations, server.affinity or server.topologySpreadConstraints in the Helm values.",
-      keepRest(
-        "server.nodeSelector",
-        "server.tolerations",
-        "server.affinity",
-        "server.topologySpreadConstraints",
-      ),
+      `Add, uncordon or label nodes, or change ${VALUES.nodeSelector}, ${VALUES.tolerations}, ${VALUES.affinity} or ${VALUES.topologySpreadConstraints} in the Helm values.`,
+      keepRest(VALUES.nodeSelector, VALUES.tolerations, VALUES.affinity, VALUES.topologySpreadConstraints),
       ...(config.replicas > 1 ? stayWithOneNode() : []),
       "If your node pool grows on demand, waive this check. A follower that gets no node is removed again:",
       waive(FOLLOWER_NODES_CHECK, "The node pool grows on demand", config, now),
@@ -121,8 +117,8 @@ export const networkChecks: readonly Check[] = [
       });
     }),
     remedy: (config, now) => [
-      `Make sure that server.affinity, server.nodeSelector and server.tolerations allow ${config.replicas} nodes. A value in server.affinity replaces the chart's anti-affinity, so add a podAntiAffinity rule for kubernetes.io/hostname to it.`,
-      keepRest("server.nodeSelector", "server.tolerations", "server.affinity"),
+      `Make sure that ${VALUES.affinity}, ${VALUES.nodeSelector} and ${VALUES.tolerations} allow ${config.replicas} nodes. A value in ${VALUES.affinity} replaces the chart's anti-affinity, so add a podAntiAffinity rule for kubernetes.io/hostname to it.`,
+      keepRest(VALUES.nodeSelector, VALUES.tolerations, VALUES.affinity),
       ...stayWithOneNode(),
       "To accept that servers share a node, waive this check:",
       waive("servers-apart", "The servers may share a node", config, now),

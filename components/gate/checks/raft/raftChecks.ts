@@ -25,6 +25,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import type { Remedy } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
 import { applyValues, runStage } from "../shared/remedyParts";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks the health of the Raft cluster once it exists, and the settings that affect adding and restarting
@@ -90,7 +91,7 @@ export const raftChecks: readonly Check[] = [
           return fail(
             `${unbounded.what} ${unbounded.how}`,
             expected,
-            "The hook has to end within podTimeoutSeconds even if the server stays sealed. If it does not, limit its loop or lower the number of rounds in server.postStart.",
+            `The hook has to end within podTimeoutSeconds even if the server stays sealed. If it does not, limit its loop or lower the number of rounds in ${VALUES.postStart}.`,
           );
         const seconds = sleeping.reduce((sum, one) => sum + (one.seconds ?? 0), 0);
         const totalMinutes = Math.ceil((seconds * (config.replicas - 1)) / 60);
@@ -100,8 +101,7 @@ export const raftChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "You only have to wait. Keep the config key podTimeoutSeconds above the hook's waiting time. To shorten the wait, lower the number of rounds in server.postStart.",
+    remedy: `You only have to wait. Keep the config key podTimeoutSeconds above the hook's waiting time. To shorten the wait, lower the number of rounds in ${VALUES.postStart}.`,
   },
   {
     id: "liveness-probe",
@@ -117,7 +117,7 @@ export const raftChecks: readonly Check[] = [
       );
     },
     remedy: (config) => [
-      "Set server.livenessProbe.enabled to false until the migration is done.",
+      `Set ${VALUES.livenessEnabled} to false until the migration is done.`,
       applyValues(config),
     ],
   },
@@ -244,7 +244,7 @@ export const raftChecks: readonly Check[] = [
         isChartBudgetOff ? remedy : undefined,
       );
     },
-    remedy: "To let nodes drain, set server.ha.disruptionBudget.enabled to false in the Helm values.",
+    remedy: `To let nodes drain, set ${VALUES.budgetEnabled} to false in the Helm values.`,
   },
   {
     id: "replicas-landed",
@@ -271,7 +271,7 @@ export const raftChecks: readonly Check[] = [
         "After stage land, the Helm values decide the number of servers, and the config key replicas has to match it. Remove a server from Raft before you lower that number.",
         ...(running !== undefined && running < replicas
           ? [
-              `To run ${amount(replicas, "server")}, set server.ha.replicas to ${replicas} in your Helm values and apply them.`,
+              `To run ${amount(replicas, "server")}, set ${VALUES.replicas} to ${replicas} in your Helm values and apply them.`,
             ]
           : []),
         ...(fits
@@ -297,7 +297,7 @@ export const raftChecks: readonly Check[] = [
         set.updateStrategy === "OnDelete" ? pass("OnDelete", expected) : fail(set.updateStrategy, expected),
       );
     },
-    remedy: (config) => ["Set server.updateStrategyType to OnDelete.", applyValues(config)],
+    remedy: (config) => [`Set ${VALUES.updateStrategyType} to OnDelete.`, applyValues(config)],
   },
 ];
 

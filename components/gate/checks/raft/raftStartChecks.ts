@@ -23,6 +23,7 @@ import { askToSet } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts";
 import { keepRest, wholeSecurityContext } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem
@@ -39,8 +40,7 @@ export const raftStartChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    examines:
-      "server.service in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds",
+    examines: `${VALUES.service} in the Helm values, and whether the ResourceQuotas allow the Services that the chart adds`,
     judge: (state, config) => {
       const expected =
         "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
@@ -65,7 +65,7 @@ export const raftStartChecks: readonly Check[] = [
           );
         if (clusterIp)
           return fail(
-            "server.service.clusterIP is set, and every Service would get that same address",
+            `${VALUES.serviceClusterIp} is set, and every Service would get that same address`,
             expected,
           );
         const amounts = {
@@ -80,7 +80,7 @@ export const raftStartChecks: readonly Check[] = [
       });
     },
     remedy: [
-      "Leave server.service, server.service.active and server.serviceAccount.serviceDiscovery enabled, and remove server.service.clusterIP from the Helm values. If a quota is named, raise it. This shows the quotas:",
+      `Leave ${VALUES.service}, ${VALUES.activeService} and ${VALUES.serviceDiscovery} enabled, and remove ${VALUES.serviceClusterIp} from the Helm values. If a quota is named, raise it. This shows the quotas:`,
       showQuotas(),
     ],
   },
@@ -112,7 +112,7 @@ export const raftStartChecks: readonly Check[] = [
       });
     },
     remedy: (config, _now, state) => [
-      "If the token is not mounted, set automountServiceAccountToken to true on the server's ServiceAccount. If only root can read it, set server.statefulSet.securityContext.pod.fsGroup to 1000.",
+      `If the token is not mounted, set automountServiceAccountToken to true on the server's ServiceAccount. If only root can read it, set ${VALUES.fsGroup} to 1000.`,
       ...(state !== undefined && valueOr(state.pods, [])[0]?.token === "none"
         ? []
         : wholeSecurityContext(config, state, { fsGroup: 1000 })),
@@ -147,8 +147,8 @@ export const raftStartChecks: readonly Check[] = [
       });
     },
     remedy: ({ tls }) => [
-      `Mount the Secret ${tls?.caSecret ?? "of the config key tls.caSecret"} into the server with server.volumes and server.volumeMounts.`,
-      keepRest("server.volumes", "server.volumeMounts"),
+      `Mount the Secret ${tls?.caSecret ?? "of the config key tls.caSecret"} into the server with ${VALUES.volumes} and ${VALUES.volumeMounts}.`,
+      keepRest(VALUES.volumes, VALUES.volumeMounts),
       ...askToSet("tls.caFile", "the path of the CA file in the pod"),
     ],
   },
@@ -230,7 +230,7 @@ export const raftStartChecks: readonly Check[] = [
       });
     },
     remedy: [
-      "Remove these PersistentVolumeClaims from server.volumes and server.volumeMounts, or give them volumes with ReadWriteMany or ReadOnlyMany.",
+      `Remove these PersistentVolumeClaims from ${VALUES.volumes} and ${VALUES.volumeMounts}, or give them volumes with ReadWriteMany or ReadOnlyMany.`,
       ...stayWithOneNode(),
     ],
   },

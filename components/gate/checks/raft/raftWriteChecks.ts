@@ -19,6 +19,7 @@ import {
 import { amount } from "../../../text/text";
 import { docsPath, pulumi } from "../../../config/commands";
 import { applyValues, stayWithOneNode } from "../shared/remedyParts";
+import { VALUES } from "../../../chart/values";
 
 const UNDECIDED =
   "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";
@@ -69,13 +70,11 @@ export const raftWriteChecks: readonly Check[] = [
         // If Helm cannot render the current values either, check helm-renders-same reports that.
         const rendersToday = valueOr(helm, undefined)?.changed !== undefined;
         if (judgement.verdict !== "pass" || unrendered === undefined || !rendersToday) return judgement;
-        const remedy =
-          "Correct the value that Helm names. To reproduce the error, do a dry run of your usual Helm upgrade with server.ha.enabled and server.ha.raft.enabled set to true.";
+        const remedy = `Correct the value that Helm names. To reproduce the error, do a dry run of your usual Helm upgrade with ${VALUES.haEnabled} and ${VALUES.raftEnabled} set to true.`;
         return fail(`Helm cannot render the values for Raft: ${unrendered}`, expected, remedy);
       });
     },
-    remedy:
-      "Exempt that object from the rule in the finding, or change it in the Helm values. With one server, the chart's PodDisruptionBudget always has maxUnavailable 0. To avoid that, set server.ha.disruptionBudget.enabled to false, and create your own with maxUnavailable 1.",
+    remedy: `Exempt that object from the rule in the finding, or change it in the Helm values. With one server, the chart's PodDisruptionBudget always has maxUnavailable 0. To avoid that, set ${VALUES.budgetEnabled} to false, and create your own with maxUnavailable 1.`,
   },
   {
     id: "replica-objects-admitted",
@@ -137,7 +136,10 @@ export const raftWriteChecks: readonly Check[] = [
         const host = services.find(({ name }) => name === `${release}-standby`)?.hostName;
         if (host !== undefined) {
           const found = `external-dns would send ${host} to Service ${release}-standby, too, which has no endpoint before stage replicas`;
-          return fail(found, expected, ["Set server.service.standby.enabled to false.", applyValues(config)]);
+          return fail(found, expected, [
+            `Set ${VALUES.standbyServiceEnabled} to false.`,
+            applyValues(config),
+          ]);
         }
         // On the other migration methods the values are applied after the stop.
         if (routes === undefined || !method.fromFileStorage)
@@ -164,12 +166,11 @@ export const raftWriteChecks: readonly Check[] = [
       return names.length === 0
         ? pass("none", "no new load balancer")
         : fail(
-            `the chart adds ${names.join(" and ")} with type LoadBalancer, like server.service`,
+            `the chart adds ${names.join(" and ")} with type LoadBalancer, like ${VALUES.service}`,
             "no new load balancer",
           );
     },
-    remedy:
-      "Set server.service.standby.enabled to false in the Helm values. To avoid both load balancers, set server.service.type to ClusterIP, and use the UI's Service as the load balancer (ui.enabled and ui.serviceType), which gets another address.",
+    remedy: `Set ${VALUES.standbyServiceEnabled} to false in the Helm values. To avoid both load balancers, set ${VALUES.serviceType} to ClusterIP, and use the UI's Service as the load balancer (${VALUES.uiEnabled} and ${VALUES.uiServiceType}), which gets another address.`,
   },
 ];
 

@@ -38,6 +38,7 @@ import { isFirstClaimReplaced } from "../../derived/replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
 import { isExact, plainVersion } from "../../../text/version";
+import { VALUES } from "../../../chart/values";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -338,7 +339,7 @@ export const rollbackChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    examines: "server.image.tag and the chart's version in the HelmRelease; the StatefulSet's image",
+    examines: `${VALUES.imageTag} and the chart's version in the HelmRelease; the StatefulSet's image`,
     judge: (state) => judgeRollbackVersion(state),
     remedy: (config) => deliveryOf(config).advice.keepOldVersion,
   },
@@ -399,7 +400,7 @@ function judgeRollbackVersion(state: ClusterState) {
     const tag = valuesTag(state);
     return tag === undefined
       ? judgeChart(release, valueOr(state.statefulSet, undefined)?.image ?? "", expected)
-      : judgeFileStorageSupport(tagOf(`x:${tag}`), `server.image.tag ${tag}`, expected);
+      : judgeFileStorageSupport(tagOf(`x:${tag}`), `${VALUES.imageTag} ${tag}`, expected);
   });
 }
 
@@ -411,7 +412,7 @@ function judgeRollbackVersion(state: ClusterState) {
 function judgeChart({ chart, chartVersion, runningChart }: ReleaseView, image: string, expected: string) {
   const found = `chart ${chart} ${chartVersion}`.trim();
   if (!isExact(chartVersion))
-    return unclear(`${found} may bring a newer OpenBao, and server.image.tag is not set`, expected);
+    return unclear(`${found} may bring a newer OpenBao, and ${VALUES.imageTag} is not set`, expected);
   const runs = plainVersion(chartVersion) === plainVersion(runningChart ?? chartVersion);
   const version = runs ? tagOf(image) : undefined;
   return version === undefined

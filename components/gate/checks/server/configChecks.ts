@@ -3,6 +3,7 @@ import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated } from "../../derived/progress";
 import { applyValues, restartServer } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks the server's config for additional config files, and for settings and files that only work on the
@@ -22,8 +23,7 @@ export const configChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     explains: ["store-place"],
-    examines:
-      "the -config arguments of the server's container (server.extraArgs), the files that they name, and environment variables that configure Raft storage",
+    examines: `the -config arguments of the server's container (${VALUES.extraArgs}), the files that they name, and environment variables that configure Raft storage`,
     judge: (state) => {
       const expected = "no storage block and no Raft storage setting outside the chart's own server config";
       if (isDataMigrated(state)) return notApplicable("the data is on Raft already");
@@ -52,8 +52,8 @@ export const configChecks: readonly Check[] = [
       });
     },
     remedy: (config) => [
-      "Move the storage block into server.standalone.config, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with server.extraVolumes. Remove the named variables from server.extraEnvironmentVars.",
-      keepRest("server.standalone.config", "server.extraVolumes"),
+      `Move the storage block into ${VALUES.standaloneConfig}, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. Remove the named variables from ${VALUES.extraEnvironmentVars}.`,
+      keepRest(VALUES.standaloneConfig, VALUES.extraVolumes),
       applyValues(config),
     ],
   },
@@ -83,7 +83,7 @@ export const configChecks: readonly Check[] = [
       );
     },
     remedy: (config, _now, state) => [
-      `In the audit blocks of server.ha.raft.config, write the text that the running server has there, such as ${config.release}-0 in place of HOSTNAME.`,
+      `In the audit blocks of ${VALUES.raftConfig}, write the text that the running server has there, such as ${config.release}-0 in place of HOSTNAME.`,
       applyValues(config),
       ...restartServer(config, state),
     ],
@@ -126,8 +126,8 @@ export const configChecks: readonly Check[] = [
       });
     },
     remedy: (config, _now, state) => [
-      "Put certificates, keys and credentials into a Secret in server.extraVolumes, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (server.extraInitContainers). Then write the new path into the server config.",
-      keepRest("server.extraVolumes", "server.extraInitContainers"),
+      `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). Then write the new path into the server config.`,
+      keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
       applyValues(config),
       ...restartServer(config, state),
     ],

@@ -23,6 +23,7 @@ import { askToSet } from "../../../config/remedy";
 import { applyValues, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
 import { keepRest } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 const HOUR_MS = 3_600_000;
 
@@ -247,7 +248,7 @@ export const methodChecks: readonly Check[] = [
       });
     },
     remedy: (config) => [
-      "Add these blocks to the storage block in server.ha.raft.config:",
+      `Add these blocks to the storage block in ${VALUES.raftConfig}:`,
       {
         snippet: Array.from(
           { length: config.replicas },
@@ -255,7 +256,7 @@ export const methodChecks: readonly Check[] = [
             `retry_join { leader_api_addr = "${config.tls === undefined ? "http" : "https"}://${podHost(config.release, n)}:8200" }`,
         ),
       },
-      keepRest("server.ha.raft.config"),
+      keepRest(VALUES.raftConfig),
       applyValues(config),
     ],
   },
@@ -301,7 +302,6 @@ export const methodChecks: readonly Check[] = [
         );
       });
     },
-    remedy:
-      "If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from server.ha.raft.config. If the node has another address, leave server.ha.clusterAddr at the chart's default, and set the config key carry to restore.",
+    remedy: `If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from ${VALUES.raftConfig}. If the node has another address, leave ${VALUES.clusterAddr} at the chart's default, and set the config key carry to restore.`,
   },
 ];

@@ -30,6 +30,7 @@ import {
 } from "../../derived/progress";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../text/text";
+import { pathOf, VALUES } from "../../../chart/values";
 
 const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals the servers itself";
 
@@ -135,7 +136,7 @@ export const sourceChecks: readonly Check[] = [
     waivable: false,
     examines: "the mode in the release's Helm values, against the storage type of the running server",
     judge: (state, { helmRelease }) => {
-      const expected = "standalone values on storage file, or ha.raft values on storage raft";
+      const expected = `standalone values on storage file, or ${pathOf(VALUES.raft).slice(1).join(".")} values on storage raft`;
       // Check server-config no longer runs once the data is on Raft, but each run still converts the
       // standalone server config to a Raft config. So an error in that conversion has to be reported here.
       const fault = valueOr(state.serverConfig, undefined)?.fault;
@@ -254,9 +255,9 @@ export const sourceChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    examines: "server.ha.replicas in the release's Helm values",
+    examines: `${VALUES.replicas} in the release's Helm values`,
     judge: ({ release }) => {
-      const expected = "server.ha.replicas is not set, or is an odd number without quotes";
+      const expected = `${VALUES.replicas} is not set, or is an odd number without quotes`;
       return judgeExisting(release, "the release", expected, ({ haReplicas }) => {
         if (haReplicas.kind === "absent") return pass("absent", expected);
         const count = haReplicas.number ?? 0;
@@ -265,8 +266,7 @@ export const sourceChecks: readonly Check[] = [
           : fail(`${haReplicas.kind === "text" ? "the text " : ""}${haReplicas.shown}`, expected);
       });
     },
-    remedy:
-      "Write server.ha.replicas as an odd number without quotes, also where a variable is substituted into it.",
+    remedy: `Write ${VALUES.replicas} as an odd number without quotes, also where a variable is substituted into it.`,
   },
   // See mojaloop/project#4326; openbao#2274.
   {

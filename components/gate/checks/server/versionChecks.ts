@@ -15,6 +15,7 @@ import { removeConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { applyValues, restartServer } from "../shared/remedyParts";
 import { isExact, plainVersion, versionNumbers } from "../../../text/version";
+import { VALUES } from "../../../chart/values";
 
 const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 
@@ -51,8 +52,8 @@ export const versionChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => [
       state !== undefined && hasValuesAheadOfStop(state)
-        ? "Correct server.ha.raft.config in the Helm values. Do not restart the server."
-        : "Correct server.standalone.config in the Helm values.",
+        ? `Correct ${VALUES.raftConfig} in the Helm values. Do not restart the server.`
+        : `Correct ${VALUES.standaloneConfig} in the Helm values.`,
       "If the setting is in an additional config file, correct it there.",
       applyValues(config),
     ],
@@ -124,7 +125,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: false,
-    examines: "version of the first server, of the StatefulSet's image, and server.image.tag of the values",
+    examines: `version of the first server, of the StatefulSet's image, and ${VALUES.imageTag} of the values`,
     judge: (state, config) =>
       cutoverIsUnderWay(state)
         ? notApplicable("the cutover is in progress")
@@ -136,7 +137,7 @@ export const versionChecks: readonly Check[] = [
             // applies the Helm values, so their image tag takes effect then.
             const next = [
               [tagOf(valueOr(state.statefulSet, undefined)?.image ?? ""), "image tag", "in the template"],
-              [tagOf(`x:${valuesTag(state) ?? ""}`), "server.image.tag", "in the values"],
+              [tagOf(`x:${valuesTag(state) ?? ""}`), VALUES.imageTag, "in the values"],
             ] as const;
             const wrong = next.find(
               ([tag]) => tag !== undefined && judgeVersion(tag, VERSIONS).verdict === "fail",
@@ -149,7 +150,7 @@ export const versionChecks: readonly Check[] = [
             ]);
           }),
     remedy: (config, _now, state) => [
-      `Set server.image.tag to a supported version: ${VERSIONS}.`,
+      `Set ${VALUES.imageTag} to a supported version: ${VERSIONS}.`,
       applyValues(config),
       ...restartServer(config, state),
     ],
@@ -164,8 +165,7 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
-    examines:
-      "the image in the StatefulSet's template and server.image.tag in the Helm values, compared with the running version",
+    examines: `the image in the StatefulSet's template and ${VALUES.imageTag} in the Helm values, compared with the running version`,
     judge: (state) => {
       const expected = "an image of the running version";
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
@@ -181,10 +181,10 @@ export const versionChecks: readonly Check[] = [
           // The cutover would apply it.
           const next = tagOf(`x:${wanted}`);
           if (next === undefined)
-            return unclear(`server.image.tag "${wanted}" in the values names no version`, expected);
+            return unclear(`${VALUES.imageTag} "${wanted}" in the values names no version`, expected);
           return isTagOf(next, version)
             ? pass(found, expected)
-            : fail(`server.image.tag ${next} in the values, running ${version}`, expected);
+            : fail(`${VALUES.imageTag} ${next} in the values, running ${version}`, expected);
         }),
       );
     },
@@ -200,14 +200,14 @@ export const versionChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    examines: "server.image.tag and the chart's version in the release",
+    examines: `${VALUES.imageTag} and the chart's version in the release`,
     judge: (state) => {
-      const expected = "a full version in server.image.tag, or an exact chart version";
+      const expected = `a full version in ${VALUES.imageTag}, or an exact chart version`;
       return judgeExisting(state.release, "the release", expected, ({ chart, chartVersion }) => {
         const tag = valuesTag(state);
         if (tag !== undefined) {
           const one = versionNumbers(tag).length >= 3 || tag.includes("@sha256:");
-          return (one ? pass : fail)(`server.image.tag ${tag}`, expected);
+          return (one ? pass : fail)(`${VALUES.imageTag} ${tag}`, expected);
         }
         const found = `chart ${chart} ${chartVersion}`.trim();
         return isExact(chartVersion) ? pass(found, expected) : fail(`${found}, and no tag`, expected);
@@ -221,7 +221,7 @@ function pinVersion(config: MigrationConfig, state: ClusterState | undefined): s
   const running = state && server0(state)?.seal.version;
   const version = running === undefined ? "the running version" : `version ${plainVersion(running)}`;
   return [
-    `Set server.image.tag to your registry's tag for ${version} until stage land is done.`,
+    `Set ${VALUES.imageTag} to your registry's tag for ${version} until stage land is done.`,
     applyValues(config),
   ];
 }

@@ -4,21 +4,30 @@ import { stringify } from "yaml";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
+import { ownValues } from "../../../release/release";
 import { merged } from "../../../release/values/mergeValues";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
+import { helmValues, VALUES } from "../../../chart/values";
 
-/**
- * Returns Helm values for the user to copy, nested as the release needs them.
- * @param lines the YAML lines to put under `server`
- */
-export function serverValues(config: MigrationConfig, lines: readonly string[]): RemedyPart[] {
+/** YAML by the dotted path of a Helm value: either the rest of the key's line, or the lines below the key. */
+export type ValuesYaml = Readonly<Record<string, string | readonly string[]>>;
+
+/** Returns Helm values for the user to copy, nested as the release needs them. */
+export function serverValues(config: MigrationConfig, values: ValuesYaml): RemedyPart[] {
   const dependency = config.helmRelease?.dependency;
-  const keys = [...(dependency === undefined ? [] : [dependency]), "server"];
-  const snippet = keys.reduceRight((inner, key) => [`${key}:`, ...inner.map((line) => `  ${line}`)], lines);
+  const snippet = yamlLines(ownValues(config, helmValues(values)));
   return dependency !== undefined || deliveryOf(config).readsValues
     ? [{ snippet }]
     : [{ snippet }, "If OpenBao is a dependency of your own chart, put them below its name."];
+}
+
+function yamlLines(map: object): string[] {
+  return Object.entries(map).flatMap(([key, value]: [string, string | object]) => {
+    if (typeof value === "string") return `${key}: ${value}`;
+    const lines = Array.isArray(value) ? (value as string[]) : yamlLines(value);
+    return [`${key}:`, ...lines.map((line) => `  ${line}`)];
+  });
 }
 
 /**
@@ -41,9 +50,9 @@ export function wholeSecurityContext(
   if (present === undefined) return [`${why} repeat every field that the StatefulSet has now.`];
   const securityContext = { ...present, [part]: merged(present[part], added) };
   // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
-  const text = stringify({ statefulSet: { securityContext } }, { version: "1.1", lineWidth: 0 });
+  const text = stringify(securityContext, { version: "1.1", lineWidth: 0 });
   return [
     `${why} these values repeat the fields that the server has now:`,
-    ...serverValues(config, snippetOf(text).snippet),
+    ...serverValues(config, { [VALUES.securityContext]: snippetOf(text).snippet }),
   ];
 }

@@ -10,6 +10,7 @@ import { serverValues } from "../shared/valuesRemedy";
 import { withFollowersDue } from "../shared/withFollowersDue";
 import { fail, notApplicable, type Check } from "../check";
 import { applyValues } from "../shared/remedyParts";
+import { storageValue } from "../../../chart/values";
 
 /** Several provisioners round a small request up to this capacity, and do the same for the followers. */
 const ROUNDED_UP_BYTES = 10 * 1024 ** 3;
@@ -72,7 +73,9 @@ export function enlargeTemplates(grown: readonly GrownClaim[], config: Migration
     "Then set these Helm values at once, because nothing replaces the pod until they are applied:",
     ...serverValues(
       config,
-      grown.map(({ template, size }) => `${template.name}Storage: { size: ${JSON.stringify(size)} }`),
+      Object.fromEntries(
+        grown.map(({ template, size }) => [storageValue(template.name), `{ size: ${JSON.stringify(size)} }`]),
+      ),
     ),
     applyValues(config),
     `If your tool restores deleted objects by itself, read ${MANUAL} first.`,

@@ -9,6 +9,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { isDataMigrated, migrationHasBegun, pod0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Matches operating systems on which SELinux may be enforcing. OpenShift's are excluded, because it gives all pods of
@@ -106,7 +107,7 @@ function shareLevel(config: MigrationConfig, state: ClusterState | undefined): R
   const part = present?.container["seLinuxOptions"] === undefined ? "pod" : "container";
   return [
     part === "pod"
-      ? `Set server.statefulSet.securityContext.pod.seLinuxOptions.level, for example to ${LEVEL}.`
+      ? `Set ${VALUES.seLinuxLevel}, for example to ${LEVEL}.`
       : `Add a level to the seLinuxOptions of the server's container, for example ${LEVEL}.`,
     ...wholeSecurityContext(config, state, { seLinuxOptions: { level: LEVEL } }, part),
     applyValues(config),

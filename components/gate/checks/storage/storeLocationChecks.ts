@@ -8,6 +8,7 @@ import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from 
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
 import { selectorMatchesLabels } from "../../../cluster/selector";
+import { VALUES } from "../../../chart/values";
 
 const BEGUN = "the cutover has stopped the old server";
 
@@ -49,7 +50,7 @@ export const storeLocationChecks: readonly Check[] = [
       if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
         if (!place.hasMover) return pass(path, expected);
         const remedy = [
-          `Once the server has started with it and serves your secrets, remove ${MOVER} from server.extraInitContainers.`,
+          `Once the server has started with it and serves your secrets, remove ${MOVER} from ${VALUES.extraInitContainers}.`,
           applyValues(config),
         ];
         return fail(
@@ -59,7 +60,7 @@ export const storeLocationChecks: readonly Check[] = [
         );
       }
       const image = valueOr(state.statefulSet, undefined)?.image ?? "";
-      const found = `the store ${path} is ${folder === "" ? "on" : `in the folder "${folder}" of`} ${volumeDescription}${place.isOwn ? ", which server.volumes names" : ""}`;
+      const found = `the store ${path} is ${folder === "" ? "on" : `in the folder "${folder}" of`} ${volumeDescription}${place.isOwn ? `, which ${VALUES.volumes} names` : ""}`;
       const goal = {
         data: `Move the store to the top of the claim ${claim}, where the chart expects it. The server has to restart for that.`,
         other: `Copy the store to the claim ${claim}, and leave ${volumeDescription} as it is. The server has to restart for that.`,
@@ -72,8 +73,7 @@ export const storeLocationChecks: readonly Check[] = [
           : `The store's files then have a new location. Update every tool that backs them up to use the top of the claim ${claim}.`;
       return fail(found, expected, [goal, ...steps, backups]);
     },
-    remedy:
-      "Move the store to the top of the chart's data volume, and point your backup tools at the new location. The finding has the steps. Do not just enable server.dataStorage or change the path: the server would start empty.",
+    remedy: `Move the store to the top of the chart's data volume, and point your backup tools at the new location. The finding has the steps. Do not just enable ${VALUES.dataStorage} or change the path: the server would start empty.`,
   },
   // See openbao-helm _helpers.tpl, openbao.mode.
   {
@@ -99,19 +99,18 @@ export const storeLocationChecks: readonly Check[] = [
     ],
     examines: "the storage block of a release in standalone mode",
     judge: (state, config) => {
-      const expected = "standalone mode for file storage, or server.ha.raft.config for a server on Raft";
+      const expected = `standalone mode for file storage, or ${VALUES.raftConfig} for a server on Raft`;
       const lacks = valueOr(state.serverConfig, undefined)?.raftLacks;
       if (isPastOldServer(state)) return notApplicable(BEGUN);
       if (lacks === undefined || hasValuesAheadOfStop(state) || !isStandalone(state, config))
         return pass("the mode fits the storage block", expected);
-      return fail('server.standalone.config has storage "raft"', expected, [
+      return fail(`${VALUES.standaloneConfig} has storage "raft"`, expected, [
         CHECK_RAFT_CONTENT,
         "The data is on Raft already. Switch the release to HA mode with this one node, which takes one restart of the server.",
         ...haSteps(lacks, config, state),
       ]);
     },
-    remedy:
-      "Move the config to server.ha.raft.config, with retry_join and with server.ha.replicas set to 1. The finding has the steps.",
+    remedy: `Move the config to ${VALUES.raftConfig}, with retry_join and with ${VALUES.replicas} set to 1. The finding has the steps.`,
   },
   {
     id: "volume-writers",

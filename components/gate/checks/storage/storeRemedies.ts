@@ -8,7 +8,8 @@ import type { RemedyPart } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, kubectl, setConfig } from "../../../config/commands";
 import { applyValues, restartServer, unsealServer } from "../shared/remedyParts";
-import { keepRest, serverValues } from "../shared/valuesRemedy";
+import { keepRest, serverValues, type ValuesYaml } from "../shared/valuesRemedy";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Returns numbered instructions for moving the store from its current location to the top of the chart's data
@@ -25,15 +26,15 @@ export function storeSteps(place: StorePlace, config: MigrationConfig, image: st
  * the move, whichever tool applies the chart.
  */
 function initContainerSteps(place: StorePlace, config: MigrationConfig, image: string): Steps {
-  const { on, folder, hasDataTemplate } = place;
+  const { on, folder } = place;
   // A volume named "data" has to be renamed, because the chart's volumeClaimTemplate of that name would
   // replace it.
   const old = on === "data" ? undefined : place.mount?.name === "data" ? "old-store" : place.mount?.name;
   const moves = old !== undefined || folder !== "";
-  const values = [
-    ...(hasDataTemplate ? [] : [dataStorage(place)]),
-    ...(moves ? moverValues(place, image, old) : []),
-  ];
+  const values = {
+    ...dataStorage(place),
+    ...(moves && { [VALUES.extraInitContainers]: moverContainer(place, image, old) }),
+  };
   const oldVolume =
     old !== undefined && place.isOwn
       ? `, and the volume "${old}" unless the server needs other files on it`
@@ -41,7 +42,7 @@ function initContainerSteps(place: StorePlace, config: MigrationConfig, image: s
   return [
     ...mountConflictSteps(place, old),
     ...changePathSteps(place),
-    ...addValuesSteps(config, values, moves ? [keepRest("server.extraInitContainers")] : []),
+    ...addValuesSteps(config, values, moves ? [keepRest(VALUES.extraInitContainers)] : []),
     ...recreateStatefulSetSteps(place, config),
     [`${applyValues(config)} Restart the server immediately afterwards:`, restart(config)],
     ["Unseal the server, and read a secret:", unsealServer(config)],
@@ -64,21 +65,21 @@ function initContainerSteps(place: StorePlace, config: MigrationConfig, image: s
  */
 function mountConflictSteps({ mount, dataAt, isOwn }: StorePlace, old: string | undefined): string[] {
   if (mount === undefined) return [];
-  const unmount = `Remove the entry for ${mount.at} from server.volumeMounts.`;
+  const unmount = `Remove the entry for ${mount.at} from ${VALUES.volumeMounts}.`;
   if (old === undefined) return isOwn ? [removeVolumeStep(mount.name)] : mount.subPath ? [unmount] : [];
   return [
     ...(old === mount.name
       ? []
-      : [`In server.volumes and server.volumeMounts, rename "${mount.name}" to "${old}".`]),
+      : [`In ${VALUES.volumes} and ${VALUES.volumeMounts}, rename "${mount.name}" to "${old}".`]),
     ...(mount.at === dataAt ? [unmount] : []),
   ];
 }
 
 /**
- * Returns the Helm values for the init container that moves the store. Its script can be killed at any point
+ * Returns the YAML lines of the init container that moves the store. Its script can be killed at any point
  * and run again, and never overwrites an existing store.
  */
-function moverValues(
+function moverContainer(
   { folder, securityContext, resources }: StorePlace,
   image: string,
   old: string | undefined,
@@ -101,17 +102,16 @@ function moverValues(
     'for f in .store/*; do [ ! -e "$f" ] || mv "$f" .; done',
   ];
   return [
-    "extraInitContainers:",
-    `  - name: ${MOVER}`,
-    `    image: ${JSON.stringify(image)}`,
-    ...(securityContext === undefined ? [] : [`    securityContext: ${securityContext}`]),
-    ...(resources === undefined ? [] : [`    resources: ${resources}`]),
-    `    volumeMounts: [${["{ name: data, mountPath: /new }", ...from].join(", ")}]`,
-    `    env: [{ name: FROM, value: ${JSON.stringify(posix.join(old === undefined ? "/new" : "/old", folder))} }]`,
-    "    command: [sh, -ec]",
-    "    args:",
-    "      - |",
-    ...script.map((line) => `        ${line}`),
+    `- name: ${MOVER}`,
+    `  image: ${JSON.stringify(image)}`,
+    ...(securityContext === undefined ? [] : [`  securityContext: ${securityContext}`]),
+    ...(resources === undefined ? [] : [`  resources: ${resources}`]),
+    `  volumeMounts: [${["{ name: data, mountPath: /new }", ...from].join(", ")}]`,
+    `  env: [{ name: FROM, value: ${JSON.stringify(posix.join(old === undefined ? "/new" : "/old", folder))} }]`,
+    "  command: [sh, -ec]",
+    "  args:",
+    "    - |",
+    ...script.map((line) => `      ${line}`),
   ];
 }
 
@@ -120,7 +120,7 @@ function moverValues(
  * with the pod, which no init container of a new pod can read.
  */
 function manualCopySteps(place: StorePlace, config: MigrationConfig): Steps {
-  const { path, dataAt, mount, hasDataTemplate } = place;
+  const { path, dataAt, mount } = place;
   const pod = `${config.release}-0`;
   return [
     [
@@ -131,7 +131,7 @@ function manualCopySteps(place: StorePlace, config: MigrationConfig): Steps {
     "Make sure that the folder store-copy has the files. After the restart it is the only copy.",
     ...(mount?.at === dataAt || mount?.name === "data" ? [removeVolumeStep(mount.name)] : []),
     ...changePathSteps(place),
-    ...addValuesSteps(config, hasDataTemplate ? [] : [dataStorage(place)]),
+    ...addValuesSteps(config, dataStorage(place)),
     ...recreateStatefulSetSteps(place, config),
     [
       `${applyValues(config)} Then restart the server. It starts empty: do not initialise it.`,
@@ -146,19 +146,18 @@ function manualCopySteps(place: StorePlace, config: MigrationConfig): Steps {
 }
 
 function removeVolumeStep(name: string): string {
-  return `Remove "${name}" from server.volumes and server.volumeMounts.`;
+  return `Remove "${name}" from ${VALUES.volumes} and ${VALUES.volumeMounts}.`;
 }
 
-/**
- * Returns the instruction to add Helm values.
- * @param lines the YAML lines to put under `server`
- */
+/** Returns the instruction to add Helm values, if there are any. */
 function addValuesSteps(
   config: MigrationConfig,
-  lines: readonly string[],
+  values: ValuesYaml,
   cautions: readonly string[] = [],
 ): Steps {
-  return lines.length === 0 ? [] : [["Add these values:", ...serverValues(config, lines), ...cautions]];
+  return Object.keys(values).length === 0
+    ? []
+    : [["Add these values:", ...serverValues(config, values), ...cautions]];
 }
 
 function changePathSteps({ path, dataAt }: StorePlace): string[] {
@@ -167,8 +166,10 @@ function changePathSteps({ path, dataAt }: StorePlace): string[] {
     : [`In the storage block of the server config, set path = ${JSON.stringify(dataAt)}.`];
 }
 
-function dataStorage({ dataAt }: StorePlace): string {
-  return `dataStorage: { enabled: true, mountPath: ${JSON.stringify(dataAt)} } # and size and storageClass, as you need them`;
+/** Returns the values that give the StatefulSet its claim template "data", unless it has that already. */
+function dataStorage({ dataAt, hasDataTemplate }: StorePlace): ValuesYaml {
+  const yaml = `{ enabled: true, mountPath: ${JSON.stringify(dataAt)} } # and size and storageClass, as you need them`;
+  return hasDataTemplate ? {} : { [VALUES.dataStorage]: yaml };
 }
 
 /**
@@ -198,11 +199,15 @@ export function haSteps(
   ]);
   return numberSteps([
     [
-      "Add these values. Leave server.ha.raft.setNodeId off, so that the node keeps its id:",
-      ...serverValues(config, ["ha:", "  enabled: true", "  replicas: 1", "  raft:", "    enabled: true"]),
+      `Add these values. Leave ${VALUES.setNodeId} off, so that the node keeps its id:`,
+      ...serverValues(config, {
+        [VALUES.haEnabled]: "true",
+        [VALUES.replicas]: "1",
+        [VALUES.raftEnabled]: "true",
+      }),
       "In HA mode, the chart also adds two Services, a PodDisruptionBudget and a Role, and points its Ingress at the active server.",
     ],
-    "Move the text of server.standalone.config to server.ha.raft.config.",
+    `Move the text of ${VALUES.standaloneConfig} to ${VALUES.raftConfig}.`,
     ...(blocks.length === 0 ? [] : [["Add this to its storage block:", { snippet: blocks }] as const]),
     ...(registration
       ? [["Add this at its end:", { snippet: ['service_registration "kubernetes" {}'] }] as const]

@@ -30,6 +30,7 @@ import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
 import { serverValues } from "../shared/valuesRemedy";
 import { claimSizeCheck } from "./claimSizeCheck";
+import { VALUES } from "../../../chart/values";
 
 const GIB = 1024 ** 3;
 /**
@@ -66,7 +67,7 @@ export const volumeChecks: readonly Check[] = [
       });
     },
     remedy: ({ release }) => [
-      "The Helm value server.dataStorage.enabled must be true. This shows why the claim is not bound:",
+      `The Helm value ${VALUES.dataStorageEnabled} must be true. This shows why the claim is not bound:`,
       kubectl(["describe", "pvc", `data-${release}-0`]),
     ],
   },
@@ -221,9 +222,9 @@ export const volumeChecks: readonly Check[] = [
     },
     remedy: (config) => [
       "Set these Helm values:",
-      ...serverValues(config, [
-        "persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }",
-      ]),
+      ...serverValues(config, {
+        [VALUES.claimRetentionPolicy]: "{ whenDeleted: Retain, whenScaled: Retain }",
+      }),
       applyValues(config),
     ],
   },

@@ -12,6 +12,7 @@ import { missingNeeds } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../checks/shared/withDelivery";
+import { VALUES } from "../../../chart/values";
 
 /**
  * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is
@@ -99,7 +100,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     waivable: true,
     examines: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
     judge: withFlux(({ release }, config) => {
-      const expected = "readable valuesFrom objects that set neither server.standalone nor server.ha";
+      const expected = `readable valuesFrom objects that set neither ${VALUES.standalone} nor ${VALUES.ha}`;
       return judgeExisting(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
         if (unread.length > 0) return fail(`not read: ${shortList(unread)}`, expected);
         if (referred.length === 0) return pass(shortList(valuesFrom) || "no valuesFrom", expected);
@@ -110,8 +111,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
         );
       });
     }),
-    remedy:
-      "If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove server.standalone and server.ha from the source of these objects.",
+    remedy: `If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove ${VALUES.standalone} and ${VALUES.ha} from the source of these objects.`,
   },
   // See fluxcd/pkg chartutil, ChartValuesFromReferences.
   {

@@ -4,8 +4,9 @@ import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelea
 import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts";
 import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
 import { referenceName } from "../../../release/flux/valuesFrom";
-import { OWNED_VALUES } from "../../../openbao/config/targetValues";
 import { clean } from "../../../text/text";
+import { MODE_SECTIONS, OWNED_VALUES } from "../../../chart/modes";
+import { valueIn } from "../../../chart/values";
 
 /** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
 export interface HelmReleaseView {
@@ -20,7 +21,7 @@ export interface HelmReleaseView {
   readonly valuesFrom: readonly string[];
   /** The objects of spec.valuesFrom that could not be read, each with the reason. */
   readonly unread: readonly string[];
-  /** The Helm values from spec.valuesFrom that the migration changes, such as `server.standalone`. */
+  /** The sections of the chart's modes that spec.valuesFrom sets. The migration changes them. */
   readonly referred: readonly string[];
   /**
    * The Helm values that this program writes, but that an entry of spec.valuesFrom overrides through its
@@ -81,12 +82,11 @@ export function helmReleaseView(release: Release, namespace: string): HelmReleas
 
 function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "referred" | "overridden"> {
   if (merged === undefined) return { unread: [], referred: [], overridden: [] };
-  const modes = ["standalone", "ha"].filter((key) => at(merged.referred, "server", key) !== undefined);
   const isWritten = (path: readonly (string | number)[]) =>
     OWNED_VALUES.some((own) => own.every((key, depth) => depth >= path.length || path[depth] === key));
   return {
     unread: merged.unread,
-    referred: modes.map((key) => `server.${key}`),
+    referred: MODE_SECTIONS.filter((name) => valueIn(merged.referred, name) !== undefined),
     overridden: merged.placed
       .filter(({ path }) => isWritten(path))
       .map(({ by, path }) => clean(`${by} at ${path.join(".")}`)),

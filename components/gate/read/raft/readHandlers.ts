@@ -7,6 +7,7 @@ import { lastingContainers, serverContainer } from "../../../cluster/serverConta
 import { clean } from "../../../text/text";
 import { rejectsStandby, waitsForUnseal } from "../workloads/followerScripts";
 import { readHandler, type ReadData } from "../workloads/readScripts";
+import { VALUES } from "../../../chart/values";
 
 export interface StartHook {
   /** A description for messages, such as "the postStart hook". */
@@ -52,9 +53,9 @@ export async function readLeaderOnlyProbes(
       const isInChart = ofServer && kind === "liveness";
       const { path = "", port, host } = probe?.httpGet ?? {};
       if (failsStandby(path) && (ofServer || (port === 8200 && !host)))
-        return [{ what, path: clean(path), place: isInChart ? "server.livenessProbe.path" : what }];
+        return [{ what, path: clean(path), place: isInChart ? VALUES.livenessPath : what }];
       if (!rejectsStandby(await readHandler(pod, container, probe, read), ofServer)) return [];
-      const place = `${isInChart ? "server.livenessProbe.execCommand" : what}, or the script that it runs`;
+      const place = `${isInChart ? VALUES.livenessCommand : what}, or the script that it runs`;
       return [{ what, path: "sys/health without standbyok", place }];
     }),
   );

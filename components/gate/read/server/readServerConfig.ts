@@ -25,6 +25,7 @@ import { effectiveValues, type DesiredValues } from "../../../release/release";
 import { at, textAt } from "../../../cluster/fields";
 import { clean } from "../../../text/text";
 import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
+import { valueIn, VALUES } from "../../../chart/values";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
 export interface ConfigFileView {
@@ -108,7 +109,7 @@ export function serverConfigView(
   { files, variables, volumes }: AdditionalConfig = NO_ADDITIONAL_CONFIG,
 ): ServerConfigView | undefined {
   const values = effectiveValues(release ?? { values: {} });
-  const source = sourceOf(at(values, "server", "standalone", "config"), configMap);
+  const source = sourceOf(valueIn(values, VALUES.standaloneConfig), configMap);
   if (source === undefined) return undefined;
   const texts = files.flatMap(({ text }) => text ?? []);
   const whole = attempt(() => mergedConfig([source, ...texts])).value ?? source;

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { OUR_MANAGERS, ownersOf } from "../../../../components/cluster/fieldOwners";
-import { OWNED_VALUES } from "../../../../components/openbao/config/targetValues";
 import { OWNERS_ANNOTATION } from "../../../../components/release/flux/fieldConflicts";
 import { VALUES_ANNOTATION } from "../../../../components/release/values/originalValues";
 import { pause } from "../../../../components/steps/cutover/pause";
@@ -10,6 +9,7 @@ import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { simulateTime } from "../../../support/simulatedTime";
+import { OWNED_VALUES } from "../../../../components/chart/modes";
 
 const T0 = "2026-11-24T07:00:00Z";
 const OLD = { server: { standalone: { enabled: true, config: "x" }, ha: { replicas: 1 } } };

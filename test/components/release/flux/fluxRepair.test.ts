@@ -8,6 +8,7 @@ import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { underLease } from "../../../../components/access/underLease";
 import { OWNERS_ANNOTATION, wasOwner } from "../../../../components/release/flux/fieldConflicts";
+import { merged } from "../../../../components/release/values/mergeValues";
 
 const OLD = { server: { standalone: { enabled: true } }, ui: { enabled: true } };
 const RAFT = raftLayer('storage "raft" {}');
@@ -27,7 +28,7 @@ describe("the repair of a HelmRelease that has got its old values", () => {
     const fixture = overwritten(raftLayer("older"), RAFT, OLD);
     for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
     await repairValues(fixture.context, true);
-    const server = { ...RAFT.server, ha: { ...RAFT.server.ha, replicas: 3 } };
+    const { server } = merged(RAFT, { server: { ha: { replicas: 3 } } });
     assert.deepEqual(at(fixture.kube.peek(RELEASE), "spec", "values"), { ...OLD, server });
     assert.equal(await pauseBroken(fixture.context), undefined);
   });

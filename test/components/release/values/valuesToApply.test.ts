@@ -8,6 +8,7 @@ import { APPLICATION, application, ExternalFixture, RAFT } from "../../../suppor
 import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelease";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
+import { merged } from "../../../../components/release/values/mergeValues";
 
 const THREE = { server: { ha: { replicas: 3 } } };
 
@@ -65,9 +66,8 @@ describe("the Helm values that the user is asked to apply", () => {
       await said(await renderedFrom({ chart: "platform" }), THREE, { valuesFile }),
       /values\.yaml/,
     );
-    const { server } = raftLayer(RAFT, "external");
     assert.deepEqual(parse(readFileSync(valuesFile, "utf8")), {
-      bao: { server: { ...server, ha: { ...server.ha, replicas: 3 } } },
+      bao: merged(raftLayer(RAFT, "external"), { server: { ha: { replicas: 3 } } }),
     });
     assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
   });

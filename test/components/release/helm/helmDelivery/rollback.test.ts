@@ -6,7 +6,9 @@ import { FakeHelm } from "../../../../support/fakes/fakeHelm";
 import { revisionPath } from "../../../../support/fixtures/helmRelease";
 import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixture";
 
-const RAFT = { server: { ...STANDALONE.server, ...raftLayer('storage "raft" {}', "helm").server } };
+const RAFT = {
+  server: { ...STANDALONE.server, ...(raftLayer('storage "raft" {}', "helm")["server"] as object) },
+};
 
 describe("a rollback with Helm after an upgrade that was cut off", () => {
   let helm: FakeHelm;

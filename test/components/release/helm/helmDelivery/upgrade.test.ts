@@ -223,7 +223,9 @@ describe("delivery by Helm itself", () => {
   it("goes back to the values of before, whatever the layers said, and takes the layers away (I1)", async () => {
     const fixture = (await new HelmFixture("rollback-values").carried()).applying(helm, "file");
     fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
-    const raft = { server: { ...STANDALONE.server, ...raftLayer('storage "raft" {}', "helm").server } };
+    const raft = {
+      server: { ...STANDALONE.server, ...(raftLayer('storage "raft" {}', "helm")["server"] as object) },
+    };
     fixture.has({ revision: 5, values: raft, ours: true });
     fixture.kube.drop(revisionPath(4));
     fixture.statefulSet(1);
