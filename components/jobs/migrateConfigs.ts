@@ -1,3 +1,5 @@
+import { headlessService } from "../chart/objects";
+
 /**
  * Returns the two configs for `bao operator migrate`: forth.hcl copies the file storage to Raft, and back.hcl
  * copies Raft back into files, for the verification.
@@ -14,7 +16,7 @@ export function migrateConfigs(release: string, maxEntryBytes: number): Record<s
   path = "${path}"
 }
 `;
-  const address = `cluster_addr = "https://${release}-0.${release}-internal:8201"\n`;
+  const address = `cluster_addr = "https://${release}-0.${headlessService(release)}:8201"\n`;
   return {
     "forth.hcl": file("source", "/scratch/view") + raft("destination") + address,
     "back.hcl": raft("source") + file("destination", "/scratch/back") + address,

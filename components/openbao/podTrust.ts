@@ -2,6 +2,7 @@ import type { TlsConfig } from "../config/platformConfig";
 import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PodTls } from "../cluster/podSocket";
+import { headlessService } from "../chart/objects";
 
 /** The settings that are needed to verify the certificate of a server pod. */
 export interface TrustedServer {
@@ -37,7 +38,7 @@ export function podTrust(
 
 /** Returns the host name that the certificate of a server pod must be valid for. */
 export function expectedServerName(release: string, { serverName }: TlsConfig, pod: string): string {
-  return serverName ?? `${pod}.${release}-internal`;
+  return serverName ?? `${pod}.${headlessService(release)}`;
 }
 
 /** Thrown when the configured CA Secret has no certificate under the configured key. */

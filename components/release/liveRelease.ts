@@ -12,6 +12,7 @@ import { pauseSecretPath, storedState } from "./pause/pauseSecret";
 import { layerOf, layerPath } from "./values/layers";
 import { configValue } from "../openbao/config/configValue";
 import { raftValues, STANDALONE_VALUES } from "../chart/modes";
+import { CONFIG_KEY, configMapName } from "../chart/objects";
 
 /**
  * Reconstructs the release from its live objects. This is necessary because
@@ -24,7 +25,7 @@ export async function liveRelease(
 ): Promise<Release | undefined> {
   const [set, config, pauseSecret, layer] = await Promise.all([
     kube.find<V1StatefulSet & KubeObject>(`${statefulSetsPath(namespace)}/${name}`),
-    kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${name}-config`),
+    kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${configMapName(name)}`),
     kube.find<KubeObject>(pauseSecretPath(namespace)),
     kube.find<KubeObject>(layerPath(namespace, "raft")),
   ]);
@@ -49,7 +50,7 @@ export async function liveRelease(
 /** Throws the error for a release that `liveRelease` did not find. */
 export function noServer({ namespace, release }: Pick<ReleaseName, "namespace" | "release">): never {
   throw new KubeError(
-    `namespace "${namespace}" has no StatefulSet "${release}" with a ConfigMap "${release}-config"`,
+    `namespace "${namespace}" has no StatefulSet "${release}" with a ConfigMap "${configMapName(release)}"`,
     404,
     "NotFound",
   );
@@ -60,7 +61,7 @@ export function noServer({ namespace, release }: Pick<ReleaseName, "namespace" |
  * that is read for a report, it is never truncated.
  */
 export function renderedConfig(config: KubeObject): string {
-  const text = (config as { data?: Record<string, string> }).data?.["extraconfig-from-values.hcl"];
+  const text = (config as { data?: Record<string, string> }).data?.[CONFIG_KEY];
   return `${(text ?? "").trim()}\n`;
 }
 

@@ -5,10 +5,10 @@ import type { PlannedWrite } from "../cluster/dryRun";
 import { KubeError } from "../cluster/kubeClient";
 import { podsPath } from "../cluster/paths";
 import { deliveryOf } from "../release/deliveryOf";
-import { ACTIVE_LABEL } from "../release/values/raftObjects";
 import type { StepContext } from "../run/step";
 import { readServerState, type ServerState } from "./serverState";
 import { kubectl } from "../config/commands";
+import { ACTIVE_LABEL, activeService } from "../chart/objects";
 
 /**
  * Returns the patch that sets the active label on the first server pod, or removes the label if `value` is
@@ -37,7 +37,7 @@ export async function labelActive(ctx: StepContext, state: ServerState, active: 
     if (!(error instanceof KubeError) || ![400, 403, 404, 422].includes(error.status)) throw error;
     const command = kubectl(["label", "pod", `${release}-0`, `${ACTIVE_LABEL}${active ? "=true" : "-"}`]);
     const effect = active
-      ? `Service ${release}-active has no endpoint until the server runs on Raft`
+      ? `Service ${activeService(release)} has no endpoint until the server runs on Raft`
       : `the pod keeps the label ${ACTIVE_LABEL}`;
     ctx.log(
       `the label of ${release}-0 could not be changed (HTTP ${error.status}), so ${effect}. To change it yourself:`,

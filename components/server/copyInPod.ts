@@ -16,10 +16,11 @@ import { withImageUser } from "../jobs/podSecurity";
 import type { Facts, StepContext } from "../run/step";
 import { until } from "../run/until";
 import { nextPodDryRun } from "./nextPod";
-import { CONFIG_KEY, renderedText } from "./renderedConfig";
+import { renderedText } from "./renderedConfig";
 import type { ServerState } from "./serverState";
 import { readStatefulSet } from "./serverPods";
 import { removeHolderPod } from "./volumeHolder";
+import { CONFIG_KEY } from "../chart/objects";
 import { VALUES } from "../chart/values";
 
 type StatefulSet = V1StatefulSet & KubeObject;

@@ -8,6 +8,7 @@ import { serverContainer } from "../cluster/serverContainer";
 import { until } from "../run/until";
 import { serverPods } from "./serverPods";
 import type { Storage } from "../cluster/stepFacts";
+import { activeService } from "../chart/objects";
 
 /** How long the end of an outage waits for the Services. A lower podTimeoutSeconds shortens this time. */
 const ROUTING_SECONDS = 120;
@@ -70,7 +71,7 @@ export async function untilReady(ctx: StepContext, pods: readonly string[], seco
 export async function waitForServices(ctx: StepContext, storage: Storage): Promise<string | undefined> {
   const { release, podTimeoutSeconds } = ctx.input;
   const pod = `${release}-0`;
-  const wanted = storage === "raft" ? [release, `${release}-active`] : [release];
+  const wanted = storage === "raft" ? [release, activeService(release)] : [release];
   const untilRouted = (service: string) =>
     until(`Service ${service} to route to ${pod}`, Math.min(ROUTING_SECONDS, podTimeoutSeconds), async () =>
       podsBehind(await listEndpointSlices(ctx, service)).includes(pod)

@@ -1,6 +1,7 @@
 // Checks the address under which Raft knows the first server. Reading it needs a token.
 import { isAt, peerOf, raftPeers, type RaftPeer } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
+import { headlessService } from "../chart/objects";
 
 /**
  * Returns the Raft peers.
@@ -12,7 +13,7 @@ export async function checkFirstPeer(ctx: StepContext): Promise<RaftPeer[]> {
   const own = peerOf(peers, pod) ?? peers[0];
   if (own !== undefined && isAt(own, pod)) return peers;
   throw new Refused(
-    `the Raft peer is ${own?.nodeId ?? "none"} at ${own?.address ?? "?"}, expected one at ${pod}.${ctx.input.release}-internal:8201: followers could not reach it`,
+    `the Raft peer is ${own?.nodeId ?? "none"} at ${own?.address ?? "?"}, expected one at ${pod}.${headlessService(ctx.input.release)}:8201: followers could not reach it`,
     "I15",
   );
 }

@@ -6,12 +6,12 @@ import { disowningPatch } from "../cluster/fieldOwners";
 import { KubeError } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { deliveryOf } from "../release/deliveryOf";
-import { ACTIVE_LABEL } from "../release/values/raftObjects";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { isUnconfirmed, listEndpointSlices, listServices, podsBehind, servicesPath } from "./endpoints";
 import { readinessRejectsSealed } from "../cluster/readinessProbe";
 import { serverPods } from "./serverPods";
+import { ACTIVE_LABEL, activeService } from "../chart/objects";
 
 /**
  * The annotation which records that this program, and not the Service's owner, added the active label to the
@@ -82,7 +82,7 @@ async function narrow(ctx: StepContext): Promise<void> {
   } catch (error) {
     if (!(error instanceof KubeError) || ![400, 403, 404, 422].includes(error.status)) throw error;
     ctx.log(
-      `Service ${ctx.input.release} could not be changed (HTTP ${error.status}), so some requests of its clients may fail during this step. Clients of Service ${ctx.input.release}-active are not affected`,
+      `Service ${ctx.input.release} could not be changed (HTTP ${error.status}), so some requests of its clients may fail during this step. Clients of Service ${activeService(ctx.input.release)} are not affected`,
     );
   }
 }

@@ -3,6 +3,7 @@ import type { KubeObject } from "../cluster/kubeObject";
 import { creationTime } from "../cluster/readWorkload";
 import type { ServerAccess } from "../run/step";
 import { serverPods, readStatefulSet } from "./serverPods";
+import { configMapName } from "../chart/objects";
 
 /**
  * Returns the server pods that would start with other settings if they were restarted: those of an older revision of the
@@ -14,7 +15,7 @@ export async function outdatedPods(ctx: ServerAccess): Promise<string[]> {
   const [pods, set, config] = await Promise.all([
     serverPods(ctx),
     readStatefulSet(ctx),
-    ctx.kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
+    ctx.kube.find<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${configMapName(release)}`),
   ]);
   const changedAt = configChangedAt(config);
   return pods

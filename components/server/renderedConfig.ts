@@ -8,8 +8,7 @@ import { sourceStorage } from "../openbao/config/serverConfig";
 import type { ServerAccess, StepContext } from "../run/step";
 import { readStatefulSet } from "./serverPods";
 import { ServerConfigError } from "../openbao/config/hclTokens";
-
-export const CONFIG_KEY = "extraconfig-from-values.hcl";
+import { CONFIG_KEY, configMapName } from "../chart/objects";
 
 /**
  * Returns true if the server config that the chart has rendered selects Raft storage. If the chart's config
@@ -45,7 +44,7 @@ export async function serverConfig(ctx: ServerAccess): Promise<ServerConfig> {
  * @throws Error if the ConfigMap does not contain the config
  */
 export async function renderedText({ kube, input }: ServerAccess): Promise<string> {
-  const name = `${input.release}-config`;
+  const name = configMapName(input.release);
   const map = await kube.get<V1ConfigMap & KubeObject>(
     `/api/v1/namespaces/${input.namespace}/configmaps/${name}`,
   );

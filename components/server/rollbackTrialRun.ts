@@ -14,6 +14,7 @@ import { initEmptyServer, planCopyPod, runTestServer, type Copy, type RunningCop
 import { createStartHandler } from "./trialRun";
 import { readUnsealMethod } from "./unseal/unseal";
 import { windowFor } from "../openbao/inventory/readWindow";
+import { headlessService } from "../chart/objects";
 
 /**
  * The max_entry_size of the temporary Raft store on which the rollback is tried. It is very large, because
@@ -86,7 +87,7 @@ async function planCopy(
   const { source, trial, ...pod } = await planCopyPod(ctx, await readUnsealMethod(ctx));
   const server = {
     nodeId: `${release}-0`,
-    address: `${release}-0.${release}-internal:8201`,
+    address: `${release}-0.${headlessService(release)}:8201`,
     port: pod.port,
     maxEntryBytes: ANY_ENTRY_BYTES,
   };

@@ -15,6 +15,7 @@ import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 import type { Credential } from "../openbao/keys/concealed";
 import type { ConfigTrial } from "./configTrial";
+import { headlessService } from "../chart/objects";
 
 const KEEP_ALIVE_MS = 20_000;
 /** Above this size, the trial trades memory for time as the cutover does. Below it, the test server's memory matters more. */
@@ -121,7 +122,7 @@ async function planCopy<T>(ctx: StepContext, options: Omit<TrialOptions<T>, "nee
   const server = {
     path: "/scratch/raft",
     nodeId: `${release}-0`,
-    address: `${release}-0.${release}-internal:8201`,
+    address: `${release}-0.${headlessService(release)}:8201`,
     port: pod.port,
     maxEntryBytes: maxEntryBytes(largestFile(entries)),
   };

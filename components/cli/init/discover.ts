@@ -32,6 +32,7 @@ import { caCandidates } from "./caCandidates";
 import { findExternalSecrets } from "./findExternalSecrets";
 import { findMigration, type FoundMigration } from "./findMigration";
 import { readNamespaceUid } from "../../access/provenTarget";
+import { configMapName } from "../../chart/objects";
 
 const READ_MS = 10_000;
 
@@ -88,7 +89,7 @@ export async function discover(
   const [statefulSet, serverConfig = "", secrets = [], deliveryFacts, namespaceUid] = await Promise.all([
     kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`),
     read(async () =>
-      renderedConfig(await kube.get(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`)),
+      renderedConfig(await kube.get(`/api/v1/namespaces/${namespace}/configmaps/${configMapName(release)}`)),
     ),
     read(() => listSecretNames(kube, namespace)),
     read(() => readDelivery(kube, { ...server, delivery: "helm" })),

@@ -38,6 +38,7 @@ import { describeUnproven } from "../checks/server/successorChecks";
 import { differenceLines, differencesAhead, storeFactsIn } from "./raftDifferences";
 import { startDelays } from "../derived/startDelays";
 import { OWNED_VALUES } from "../../chart/modes";
+import { activeService } from "../../chart/objects";
 import { VALUES } from "../../chart/values";
 
 const OUTAGE_START = "not at your yes, but after preparations that can take minutes";
@@ -383,7 +384,7 @@ function describeFailover(
   const isOfEarlierRelease = hasLeftOldStore(state) && lacksSetting && !config.standbyReads;
   const restartsStandbys = unsealMethodIn(state, config) !== "people" && !isOfEarlierRelease;
   if (!due.includes("verify") || config.replicas === 1 || restartsStandbys) return undefined;
-  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds. Clients of Service ${config.release}-active do not`;
+  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds. Clients of Service ${activeService(config.release)} do not`;
 }
 
 /**

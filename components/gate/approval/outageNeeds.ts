@@ -8,6 +8,7 @@ import { clean } from "../../text/text";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { briefingRow } from "./briefing";
+import { activeService } from "../../chart/objects";
 
 /** Returns further rows for the question before a cutover or a rollback. */
 export async function outageNeeds(
@@ -38,7 +39,7 @@ async function describeRoutes(
     .filter(
       (one) =>
         /Ingress|Route/.test(one.kind ?? "") &&
-        JSON.stringify(at(one, "spec")).includes(`"${release}-active"`),
+        JSON.stringify(at(one, "spec")).includes(`"${activeService(release)}"`),
     )
     .map((one) => `${one.kind} ${nameOf(one)}`);
   const names = [...new Set([...live, ...(valueOr(raftWrites, undefined)?.routes?.names ?? [])])];

@@ -4,6 +4,7 @@ import type { PodView } from "../../cluster/readWorkload";
 import { SERVICE_VALUES, servicesOf, type ServiceValue } from "../../release/values/serviceValues";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { ACTIVE_LABEL } from "../../chart/objects";
 
 export interface ClientService {
   readonly name: string;
@@ -29,7 +30,7 @@ export function clientServices(facts: StatusFacts, release: string): ClientServi
       phase === "Running" && matches(selector, labels) && (publishesNotReady || (ready && !terminating));
     // A sealed server is not labelled as active, but a leader that hangs keeps its label and its open port.
     const isProbeEnough =
-      selector["openbao-active"] === "true" ? ["http", "exec"].includes(set.readiness) : set.rejectsSealed;
+      selector[ACTIVE_LABEL] === "true" ? ["http", "exec"].includes(set.readiness) : set.rejectsSealed;
     return {
       name,
       ...(publishesNotReady && { publishedBy: value }),

@@ -15,6 +15,7 @@ import { hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { keepRest } from "../checks/shared/valuesRemedy";
+import { activeService } from "../../chart/objects";
 import { VALUES } from "../../chart/values";
 
 export interface StaleReads {
@@ -160,7 +161,7 @@ function describeValuesFile(config: MigrationConfig): string {
 
 export function acceptStandbyReads({ release }: MigrationConfig): RemedyPart[] {
   return [
-    `Or, if you want standby reads, send the clients that must read their own writes to Service ${release}-active, and set:`,
+    `Or, if you want standby reads, send the clients that must read their own writes to Service ${activeService(release)}, and set:`,
     setConfig({ standbyReads: "true" }),
   ];
 }

@@ -2,8 +2,8 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import type { ClusterState } from "../read/clusterState";
 import type { UnsealerView } from "../read/workloads/readUnsealers";
-import { chartServices } from "../read/workloads/serverNames";
 import { waiverOf } from "../waivers";
+import { chartServices } from "../../chart/objects";
 
 export type UnsealerFacts = Pick<ClusterState, "unsealers" | "servers" | "takenAt">;
 

@@ -6,6 +6,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { activePod } from "../read/server/readServers";
 import type { Finding } from "./finding";
+import { headlessService } from "../../chart/objects";
 
 const INTACT = "The data is intact. Do not initialise a server, and do not delete a claim.";
 
@@ -56,8 +57,8 @@ const ALLOW_PEERS: readonly RemedyPart[] = [
 
 function allowDns({ release }: MigrationConfig): RemedyPart[] {
   return [
-    `If the pod was replaced within the last minute, its name may not be known yet. Otherwise allow the servers' egress to the cluster's DNS (port 53, UDP and TCP), and make sure that Service ${release}-internal lists every pod. The servers then continue without a restart. These commands show both:`,
+    `If the pod was replaced within the last minute, its name may not be known yet. Otherwise allow the servers' egress to the cluster's DNS (port 53, UDP and TCP), and make sure that Service ${headlessService(release)} lists every pod. The servers then continue without a restart. These commands show both:`,
     kubectl(["get", "networkpolicy"]),
-    kubectl(["describe", "service", `${release}-internal`]),
+    kubectl(["describe", "service", headlessService(release)]),
   ];
 }

@@ -3,13 +3,13 @@
 import type { EveryStep } from "../../cluster/stepFacts";
 import { kubectl, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
-import { ACTIVE_LABEL } from "../../release/values/raftObjects";
 import { pod0 } from "../derived/progress";
 import { isHeld } from "../read/cluster/readLease";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
 import { phaseOf } from "../../run/phase";
+import { ACTIVE_LABEL } from "../../chart/objects";
 
 /** Returns true if the server config selects Raft although `pod` runs on file storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {

@@ -13,6 +13,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import { moreTime } from "../unreadRemedy";
 import type { Finding } from "./finding";
 import { showLog } from "./remedies";
+import { headlessService } from "../../chart/objects";
 
 /**
  * Returns the finding for the way in which the request to the server failed.
@@ -39,7 +40,11 @@ export function silentServer(
     evidence,
     remedy,
   });
-  const { caSecret = "", caKey = "", serverName = `${pod}.${config.release}-internal` } = config.tls ?? {};
+  const {
+    caSecret = "",
+    caKey = "",
+    serverName = `${pod}.${headlessService(config.release)}`,
+  } = config.tls ?? {};
   switch (withListener(requestFailure, facts, config)) {
     case "listener-has-tls":
       return finding(
@@ -76,7 +81,7 @@ export function silentServer(
       return finding(
         `the certificate of ${pod} does not contain the name ${serverName}`,
         chosen === undefined
-          ? [`Issue the certificate again with the DNS name *.${config.release}-internal.`]
+          ? [`Issue the certificate again with the DNS name *.${headlessService(config.release)}.`]
           : [
               "The server itself needs no change. Let this program and the new nodes check a name that the certificate has:",
               setConfig({ "tls.serverName": chosen }),

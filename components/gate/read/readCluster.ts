@@ -29,6 +29,7 @@ import { nodeView, podView, statefulSetView, type PodView, ordinalOf } from "../
 import type { Reader } from "./reader";
 import { pendingContainers, pendingFields } from "./server/pendingContainers";
 import { foreignBackups } from "../../steps/localBackupFile";
+import { activeService, configMapName } from "../../chart/objects";
 
 /**
  * Transforms an observed value with `view`. A view should never throw, but if it does, the result is marked
@@ -65,7 +66,7 @@ export function readNamespaced(reader: Reader) {
   const secretObject = reader.read("the key Secret", (kube) =>
     findKeySecret(kube, namespace, keySecret.name),
   );
-  const configMap = find("the server's ConfigMap", `${core}/configmaps/${release}-config`);
+  const configMap = find("the server's ConfigMap", `${core}/configmaps/${configMapName(release)}`);
   const podObjects = list("the pods", `${core}/pods`);
   const cronJobs = list("the CronJobs", `/apis/batch/v1/namespaces/${namespace}/cronjobs`);
   const pods = then(podObjects, (items) =>
@@ -201,7 +202,7 @@ export function readActiveEndpoints(reader: Reader): Promise<Observed<EndpointsV
   const { namespace, release } = reader.config;
   const path = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
   return reader.read("the EndpointSlices", async (kube) =>
-    endpointsView(await kube.list<KubeObject>(path), `${release}-active`),
+    endpointsView(await kube.list<KubeObject>(path), activeService(release)),
   );
 }
 

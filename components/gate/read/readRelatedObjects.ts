@@ -26,6 +26,7 @@ import { readApplication } from "../deliveries/argocd/readApplication";
 import { deliveryOf } from "../../release/deliveryOf";
 import { sealCredentialProblem } from "../../openbao/config/literalCredentials";
 import { readFlux, pendingHelmRelease } from "../deliveries/flux/readFlux";
+import { CONFIG_KEY } from "../../chart/objects";
 
 /**
  * The timeout for the permission checks, as a multiple of the normal read timeout. If this program runs Helm
@@ -72,7 +73,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       readGit(reader, {
         values: effectiveValues(valueOr(seen, undefined) ?? { values: {} }),
         referred: valueOr(seen, undefined)?.merged?.referred,
-        config: textAt(valueOr(map, undefined), "data", "extraconfig-from-values.hcl"),
+        config: textAt(valueOr(map, undefined), "data", CONFIG_KEY),
       }),
     ),
     gitKey: readKeyInGit(reader, secretObject),

@@ -20,6 +20,7 @@ import { readSymptoms } from "./server/readSymptoms";
 import { claimView } from "./storage/readStorage";
 import { readUnsealers } from "./workloads/readUnsealers";
 import { readJournalOf } from "../../run/releaseJournal";
+import { configMapName } from "../../chart/objects";
 
 export type StatusFacts = Pick<
   ClusterState,
@@ -78,7 +79,10 @@ export async function readStatusFacts(
   const reader = readerWith(config, access);
   const find = (what: string, path: string) => reader.read(what, (kube) => kube.find<KubeObject>(path));
   const set = find("the StatefulSet", `${statefulSetsPath(namespace)}/${release}`);
-  const configMap = find("the ConfigMap", `/api/v1/namespaces/${namespace}/configmaps/${release}-config`);
+  const configMap = find(
+    "the ConfigMap",
+    `/api/v1/namespaces/${namespace}/configmaps/${configMapName(release)}`,
+  );
   const pods = reader.read("the pods", async (kube) =>
     (await kube.list<KubeObject>(podsPath(namespace)))
       .flatMap((pod) => podView(pod, release) ?? [])

@@ -1,6 +1,7 @@
 import type { TlsConfig } from "../../config/platformConfig";
 import { field, isMap, type ServerConfig } from "./configBlocks";
 import { listenerTls, serverConfigError, storageBlock } from "./serverConfig";
+import { headlessService } from "../../chart/objects";
 
 /** How the nodes reach each other (joinRoute.ts). */
 export interface JoinRoute {
@@ -93,7 +94,7 @@ export function joinTargets(config: ServerConfig, options: RaftConfigOptions): R
 
 /** Returns a pod's host name in the chart's headless Service. */
 export function podHost(release: string, ordinal: number): string {
-  return `${release}-${ordinal}.${release}-internal`;
+  return `${release}-${ordinal}.${headlessService(release)}`;
 }
 
 /**

@@ -16,6 +16,7 @@ import { pauseSecretPath } from "../pause/pauseSecret";
 import { PERMANENT_DIFF_ADVICE } from "./comparison";
 import { waitForRunningSync } from "./applicationRequests";
 import { NOTE } from "../../run/stepEvents";
+import { configMapName } from "../../chart/objects";
 
 /**
  * An annotation on the pause Secret. It records each Application's original `spec.syncPolicy.automated`,
@@ -110,7 +111,11 @@ export async function resumedSync(ctx: StepContext): Promise<string | undefined>
  */
 export async function untilSynced(ctx: StepContext): Promise<void> {
   const { release, podTimeoutSeconds } = ctx.input;
-  const names = [`StatefulSet ${release}`, `ConfigMap ${release}-config`, `PodDisruptionBudget ${release}`];
+  const names = [
+    `StatefulSet ${release}`,
+    `ConfigMap ${configMapName(release)}`,
+    `PodDisruptionBudget ${release}`,
+  ];
   for (const application of await applicationsOf(ctx.kube, ctx.input)) {
     const path = applicationPath(application);
     await ctx.kube.mergePatch(path, {

@@ -1,8 +1,9 @@
 // Lists the objects of the chart that depend on the Helm values for Raft. This program syncs only these, so
 // that Argo CD runs no hook, and applies nothing else of the Application.
 import { booleanAt, listAt, numberAt, textAt } from "../../cluster/fields";
-import { addedObjects } from "../values/addedObjects";
+import type { KubeObject } from "../../cluster/kubeObject";
 import type { Server } from "./argoApplications";
+import { addedObjects, changedObjects } from "../../chart/objects";
 
 /** Identifies an object in `operation.sync.resources`. Argo CD ignores one that the chart does not render. */
 export interface SyncResource {
@@ -12,43 +13,22 @@ export interface SyncResource {
   readonly name: string;
 }
 
-type Row = readonly [group: string, kind: string, suffix: string];
-
-const GATEWAY = "gateway.networking.k8s.io";
-
-/** The objects that exist in both modes, and that the migration's values change. */
-const CHANGED: readonly Row[] = [
-  ["", "ConfigMap", "-config"],
-  ["apps", "StatefulSet", ""],
-  ["", "Service", ""],
-  ["", "Service", "-ui"],
-  ["networking.k8s.io", "Ingress", ""],
-  ["route.openshift.io", "Route", ""],
-  [GATEWAY, "HTTPRoute", ""],
-  [GATEWAY, "TLSRoute", ""],
-  [GATEWAY, "BackendTLSPolicy", ""],
-  ["monitoring.coreos.com", "ServiceMonitor", ""],
-  ["", "ConfigMap", "-snapshot"],
-];
-
-function resourcesOf(rows: readonly Row[], { namespace, release }: Server): SyncResource[] {
-  return rows.map(([group, kind, suffix]) => ({ group, kind, namespace, name: `${release}${suffix}` }));
-}
-
-function addedResources({ namespace, release }: Server): SyncResource[] {
-  return addedObjects(release).map(({ apiVersion = "", kind = "", metadata }) => ({
-    ...{ group: apiVersion.replace(/\/?v1$/, ""), kind },
-    ...{ namespace, name: metadata?.name ?? "" },
+function resourcesOf(objects: readonly KubeObject[], namespace: string): SyncResource[] {
+  return objects.map(({ apiVersion = "", kind = "", metadata }) => ({
+    group: apiVersion.replace(/\/?v1$/, ""),
+    kind,
+    namespace,
+    name: metadata?.name ?? "",
   }));
 }
 
-export function serverObjects(server: Server): SyncResource[] {
-  return [...addedResources(server), ...resourcesOf(CHANGED, server)];
+export function serverObjects({ namespace, release }: Server): SyncResource[] {
+  return resourcesOf([...addedObjects(release), ...changedObjects(release)], namespace);
 }
 
 /** Returns the objects that the values for Raft add, without those that the Application already has. */
 export function objectsToAdd(application: unknown, server: Server): SyncResource[] {
-  return addedResources(server).filter((one) => {
+  return resourcesOf(addedObjects(server.release), server.namespace).filter((one) => {
     const status = statusOf(application, one);
     return status === undefined || booleanAt(status, "requiresPruning") === true;
   });

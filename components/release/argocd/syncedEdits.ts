@@ -22,6 +22,7 @@ import { mayCover, rulesFor } from "./ignoredDifferences";
 import { readPin } from "./pinnedRelease";
 import { findServerApplication } from "./serverApplication";
 import { serverObjects, unsyncedObjects } from "./serverObjects";
+import { uiService } from "../../chart/objects";
 
 const KUBECTL_APPLY = "kubectl-client-side-apply";
 /** Matches the fields that the chart renders with any values. */
@@ -101,7 +102,7 @@ function isEditedByHand(edit: Edit): boolean {
 }
 
 function isRendered({ object, field }: Edit): boolean {
-  return ALWAYS_RENDERED.test(field) || (field === "spec.type" && nameOf(object).endsWith("-ui"));
+  return ALWAYS_RENDERED.test(field) || (field === "spec.type" && nameOf(object).endsWith(uiService("")));
 }
 
 /** Replaces each value, except the names by which the items of a list are matched. */

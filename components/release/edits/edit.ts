@@ -4,7 +4,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { fieldChanges, type FieldChange } from "../record/fieldDrift";
 import { contentOf } from "../record/manifestObjects";
-import { ACTIVE_LABEL } from "../values/raftObjects";
+import { ACTIVE_LABEL, CONFIG_KEY } from "../../chart/objects";
 
 /** A field that applying the chart changes from `live` to `wanted`. The field is empty if it is the whole object. */
 export interface Edit extends FieldChange {
@@ -31,7 +31,7 @@ export function notCompared(whyNot: string): Comparison {
   return { edits: [], compared: [], left: [], whyNot };
 }
 
-export const CONFIG_FIELD = 'data["extraconfig-from-values.hcl"]';
+export const CONFIG_FIELD = `data["${CONFIG_KEY}"]`;
 export const SERVER_FIELD = "spec.template.spec.containers[openbao]";
 
 /** Stands for a value of the chart that the cluster does not show. */

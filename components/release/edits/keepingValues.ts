@@ -6,6 +6,7 @@ import { record } from "../../openbao/openBaoStatus";
 import { merged } from "../values/mergeValues";
 import { hiddenTexts } from "./describeEdit";
 import { SERVER_FIELD, type Edit } from "./edit";
+import { uiService } from "../../chart/objects";
 import { helmValues, storageValue, valueIn, VALUES } from "../../chart/values";
 
 type Values = Record<string, unknown>;
@@ -71,7 +72,7 @@ function imageValues(live: string, wanted: string): Values {
 }
 
 function serviceValues({ object, field, live }: Edit, release: string): Values | undefined {
-  const isUi = nameOf(object) === `${release}-ui`;
+  const isUi = nameOf(object) === uiService(release);
   if (!isUi && nameOf(object) !== release) return undefined;
   if (field === "spec.publishNotReadyAddresses")
     return helmValues({

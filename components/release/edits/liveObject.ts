@@ -2,21 +2,10 @@ import { nameOf } from "../../cluster/fields";
 import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
+import { servingObjects } from "../../chart/objects";
 
 /** The kinds that the documented Roles may list, but not get. */
 const LISTED: readonly string[] = ["Ingress", "HTTPRoute", "TLSRoute", "Route", "CronJob"];
-
-/** The apiVersion, kind and name suffix of the chart's objects that run and expose the server. */
-const SERVER_OBJECTS: readonly (readonly [string, string, string])[] = [
-  ["apps/v1", "StatefulSet", ""],
-  ["v1", "ConfigMap", "-config"],
-  ...["", "-ui", "-internal", "-active", "-standby"].map((suffix) => ["v1", "Service", suffix] as const),
-  ["policy/v1", "PodDisruptionBudget", ""],
-  ["networking.k8s.io/v1", "NetworkPolicy", ""],
-  ["networking.k8s.io/v1", "Ingress", ""],
-  ["gateway.networking.k8s.io/v1", "HTTPRoute", ""],
-  ["route.openshift.io/v1", "Route", ""],
-];
 
 /** Reads the live object with this kind and name. It is "unreadable" if the user lacks the permission. */
 export async function liveObject(
@@ -44,9 +33,7 @@ export async function liveServerObjects(
   release: string,
 ): Promise<KubeObject[]> {
   const found = await Promise.all(
-    SERVER_OBJECTS.map(([apiVersion, kind, suffix]) =>
-      liveObject(kube, namespace, { apiVersion, kind, metadata: { name: `${release}${suffix}` } }),
-    ),
+    servingObjects(release).map((object) => liveObject(kube, namespace, object)),
   );
   return found.filter((one) => typeof one !== "string");
 }

@@ -18,6 +18,7 @@ import { describeEdit } from "./describeEdit";
 import { CONFIG_FIELD, placeOf, type Comparison, type Edit } from "./edit";
 import { howToUndo } from "./undoEdit";
 import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues";
+import { CONFIG_KEY, configMapName } from "../../chart/objects";
 import { helmValues, VALUES } from "../../chart/values";
 
 /** The release whose objects are compared. */
@@ -175,9 +176,9 @@ function howToKeep(
       kubectl([
         "get",
         "configmap",
-        `${name.release}-config`,
+        configMapName(name.release),
         "-o",
-        "jsonpath={.data.extraconfig-from-values\\.hcl}",
+        `jsonpath={.data.${CONFIG_KEY.replaceAll(".", "\\.")}}`,
       ]),
     );
   if (others.length > 0)

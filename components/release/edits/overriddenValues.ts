@@ -14,6 +14,7 @@ import type { HelmRecord } from "../record/helmRecord";
 import { objectsOf } from "../record/manifestObjects";
 import { dependencyWith } from "../record/manifestParts";
 import { wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
+import { CONFIG_KEY, configMapName, NODE_ID } from "../../chart/objects";
 import { valueIn, VALUES } from "../../chart/values";
 
 /** A field that the migration's values change. */
@@ -103,11 +104,11 @@ function neededFields(
           : undefined,
     },
     {
-      object: find("ConfigMap", `${release}-config`),
-      path: ["data", "extraconfig-from-values.hcl"],
+      object: find("ConfigMap", configMapName(release)),
+      path: ["data", CONFIG_KEY],
       describeWrong: (value) =>
         storageTypeIn(String(value)) === "file"
-          ? `ConfigMap ${release}-config a server config with file storage, expected Raft`
+          ? `ConfigMap ${configMapName(release)} a server config with file storage, expected Raft`
           : undefined,
     },
     {
@@ -122,7 +123,7 @@ function neededFields(
       ],
       describeWrong: (value) =>
         needsNodeId && !listAt(value).some(isNodeId)
-          ? `StatefulSet ${release} a list of variables that lacks BAO_RAFT_NODE_ID`
+          ? `StatefulSet ${release} a list of variables that lacks ${NODE_ID}`
           : undefined,
     },
   ];

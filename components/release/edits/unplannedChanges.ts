@@ -3,12 +3,13 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { contentOf } from "../record/manifestObjects";
 import type { ReleaseName } from "../release";
-import { nodeIdPatch, raftForm } from "../values/raftObjects";
+import { raftForm } from "../values/raftObjects";
 import { CONFIG_FIELD, editsBetween, isSetByHand, overlaps, wholeObject, type Edit } from "./edit";
 import { liveObject } from "./liveObject";
 import { record } from "../../openbao/openBaoStatus";
 import { merged } from "../values/mergeValues";
 import { nameOf } from "../../cluster/fields";
+import { nodeIdPatch } from "../../chart/raftRendering";
 
 /** Returns how the objects have changed since `before`, apart from what the migration's Helm values change. */
 export async function unplannedChanges(

@@ -23,6 +23,7 @@ import { CONFIG_FIELD, notCompared } from "../edits/edit";
 import { takenOverBy } from "../edits/otherAppliers";
 import type { HelmRevision } from "../record/helmRecord";
 import { STANDALONE_VALUES } from "../../chart/modes";
+import { configMapName } from "../../chart/objects";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -39,7 +40,7 @@ export const externalDelivery: Delivery = {
     const whyOutdated = async ({ secret }: HelmRevision): Promise<string | undefined> => {
       const objects = await Promise.all([
         kube.get<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
-        kube.get<KubeObject>(configMapsPath(name.namespace, `${name.release}-config`)),
+        kube.get<KubeObject>(configMapsPath(name.namespace, configMapName(name.release))),
       ]);
       const tool = takenOverBy(objects, textAt(secret, "metadata", "creationTimestamp") ?? "");
       return (

@@ -14,12 +14,12 @@ import { wantsRaft, helmReleaseOf } from "../release";
 import { readRelease } from "../releaseReader";
 import { objectsOf } from "./manifestObjects";
 import { exactPatch } from "../values/originalValues";
-import { addedObjects } from "../values/addedObjects";
-import { NODE_ID, nodeIdPatch } from "../values/raftObjects";
 import { kubectl, type Command } from "../../config/commands";
 import { NOTE } from "../../run/stepEvents";
 import { liveObject } from "../edits/liveObject";
 import { ifForbidden } from "../ifForbidden";
+import { addedObjects, NODE_ID } from "../../chart/objects";
+import { nodeIdPatch } from "../../chart/raftRendering";
 
 /** These kinds are never deleted or patched from a manifest, because they contain data or run the server. */
 const KEPT = ["PersistentVolumeClaim", "Secret", "StatefulSet"];

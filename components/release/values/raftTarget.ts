@@ -25,6 +25,7 @@ import type { StoreFacts } from "../../run/storeFacts";
 import { effectiveValues, wantsRaft, type DesiredValues } from "../release";
 import { renderedConfig, storageTypeIn } from "../liveRelease";
 import { configValue } from "../../openbao/config/configValue";
+import { configMapName } from "../../chart/objects";
 
 /**
  * The settings that determine the Raft config, in addition to the live server config. They come from the
@@ -174,7 +175,7 @@ export function existingRaftConfig(release: DesiredValues): ServerConfig | undef
 async function defaultConfig(kube: KubeReader, namespace: string, release: string): Promise<ServerConfig> {
   return configValue(
     renderedConfig(
-      await kube.get<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${release}-config`),
+      await kube.get<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps/${configMapName(release)}`),
     ),
   );
 }

@@ -5,21 +5,18 @@ import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import type { StepContext } from "../../run/step";
 import { mergedChanges } from "./mergeValues";
 import { OWNED_VALUES, replicaValues } from "../../chart/modes";
+import { activeService, standbyService, uiService } from "../../chart/objects";
 import { helmValues, pathOf, valueIn, VALUES } from "../../chart/values";
 
-/** The suffixes of the names of the Services that each value governs. */
-const SUFFIXES = {
-  [VALUES.servicePublishesNotReady]: ["", "-active", "-standby"],
-  [VALUES.uiPublishesNotReady]: ["-ui"],
-} as const;
+export const SERVICE_VALUES = [VALUES.servicePublishesNotReady, VALUES.uiPublishesNotReady] as const;
 
-export type ServiceValue = keyof typeof SUFFIXES;
-
-export const SERVICE_VALUES = Object.keys(SUFFIXES) as readonly ServiceValue[];
+export type ServiceValue = (typeof SERVICE_VALUES)[number];
 
 /** Returns the names of the Services that a value governs. Not all of them have to exist. */
 export function servicesOf(value: ServiceValue, release: string): string[] {
-  return SUFFIXES[value].map((suffix) => `${release}${suffix}`);
+  return value === VALUES.uiPublishesNotReady
+    ? [uiService(release)]
+    : [release, activeService(release), standbyService(release)];
 }
 
 /** Returns the Service values that these Helm values set, whether to true or to false. */

@@ -6,7 +6,6 @@ import { ordinalOf } from "../../cluster/readWorkload";
 import { probeResources } from "../../jobs/start/podResources";
 import { record, settledStatus } from "../../openbao/openBaoStatus";
 import { merged } from "../../release/values/mergeValues";
-import { nodeIdPatch } from "../../release/values/raftObjects";
 import { Refused, type StepContext } from "../../run/step";
 import { currentLeader } from "../leader";
 import { refuseUnlessAdmitted } from "../nextPod";
@@ -15,6 +14,7 @@ import { BUSY_SECONDS, podNames } from "../serverState";
 import { examineSuccessor } from "./examine";
 import { combine, summarize, type Findings } from "./findings";
 import { runStartTests } from "./startTest";
+import { nodeIdPatch } from "../../chart/raftRendering";
 
 /**
  * Proves the next pod of each of these servers, which are replaced one at a time. A server that is sealed or down is

@@ -18,6 +18,7 @@ import { oldRaftAsideJob } from "../../jobs/stepJobs";
 import { kubectl, setConfig } from "../../config/commands";
 import { readStatefulSet } from "../../server/serverPods";
 import { refuseLosingEdits } from "../editGuard";
+import { configMapName } from "../../chart/objects";
 
 /**
  * The safety factor for estimating a snapshot's upload time from its download time. The upload may be slower,
@@ -103,7 +104,7 @@ async function refuseSlowUpload(ctx: StepContext, seconds: number): Promise<void
     "F14",
     [
       `Add http_read_timeout = "${wanted}m" to the listener. Only the upload needs that setting, so give this edit up when the next preview reports it. Edit the ConfigMap itself, because the release is paused:`,
-      kubectl(["edit", "configmap", `${release}-config`]),
+      kubectl(["edit", "configmap", configMapName(release)]),
       "Then restart the server, so that it reads the new setting:",
       kubectl(["delete", "pod", `${release}-0`]),
     ],

@@ -37,6 +37,7 @@ import type { Remedy } from "../../config/remedy";
 import type { Credential } from "../../openbao/keys/concealed";
 import { throwIfStopped } from "../../access/underLease";
 import { stopServer } from "../../server/podControl";
+import { configMapName } from "../../chart/objects";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -223,7 +224,7 @@ async function replaceStore(
 function raiseReadTimeout({ input: { release } }: StepContext): Remedy {
   return [
     `OpenBao ends each request after its listener's http_read_timeout, which is 30 s by default [F14]. Add http_read_timeout = "1h" to the listener:`,
-    kubectl(["edit", "configmap", `${release}-config`]),
+    kubectl(["edit", "configmap", configMapName(release)]),
   ];
 }
 

@@ -30,6 +30,7 @@ import { labelAheadOfValues } from "../../server/activeLabel";
 import { phaseOf } from "../../run/phase";
 import { NOTE } from "../../run/stepEvents";
 import { readStatefulSet } from "../../server/serverPods";
+import { headlessService } from "../../chart/objects";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -166,7 +167,7 @@ async function describeEgress(
   ];
   const endpoints = [
     "If the name does resolve, check that the headless Service lists the server, and that the server accepts connections from other pods:",
-    kubectl(["describe", "service", `${input.release}-internal`]),
+    kubectl(["describe", "service", headlessService(input.release)]),
   ];
   const names = `the server's pods get no answer under a DNS name: ${unnamed.join("; ")}. Followers join by name, so none could join`;
   const api = `the server's pods cannot reach the API server: ${apiClosed.join("; ")}. On Raft, OpenBao labels its own pod, and hangs at its start if it cannot`;

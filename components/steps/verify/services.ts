@@ -9,6 +9,7 @@ import { untilServer } from "../../server/crashLog";
 import { podsBehind, listEndpointSlices } from "../../server/endpoints";
 import { readServerState, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
+import { activeService } from "../../chart/objects";
 import { VALUES } from "../../chart/values";
 
 declare module "../../cluster/stepFacts" {
@@ -65,7 +66,7 @@ export const services: Step<"services", Facts<"services">> = {
   },
 
   async verify(ctx, volumes): Promise<Facts<"services">> {
-    const name = `${ctx.input.release}-active`;
+    const name = activeService(ctx.input.release);
     const timeoutSeconds = Math.min(SETTLE_SECONDS, ctx.input.podTimeoutSeconds);
     const endpoints = await until("the active Service to have one endpoint", timeoutSeconds, async () => {
       const slices = await listEndpointSlices(ctx, name);

@@ -11,8 +11,8 @@ import { raftConfig } from "../../../components/openbao/config/raftConfig";
 import { standaloneConfig } from "../../../components/openbao/config/targetValues";
 import { raftLayer } from "../../../components/release/values/raftLayer";
 import { HELM_RELEASE, HELM_RELEASE_RAFT, VARIABLES } from "../../support/fixtures/platformFiles";
-import { OWNED_VALUES } from "../../../components/chart/modes";
 import { merged } from "../../../components/release/values/mergeValues";
+import { OWNED_VALUES } from "../../../components/chart/modes";
 
 const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
 

@@ -1,10 +1,10 @@
 // What makes a cutover give up after it has begun to apply the Helm values for Raft.
 import { textAt } from "../../../components/cluster/fields";
 import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
-import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { STATEFUL_SET } from "../fixtures/gateFixture";
 import { CONFIG_MAP } from "./serverPods";
 import type { Setup, SimulatedCluster } from "./simulatedCluster";
+import { CONFIG_KEY } from "../../../components/chart/objects";
 
 export interface Obstacle {
   /** @default all set-ups */

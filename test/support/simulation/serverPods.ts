@@ -6,11 +6,11 @@ import { textAt } from "../../../components/cluster/fields";
 import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
 import { FENCE_TEXT } from "../../../components/jobs/stepJobs";
 import { isPodReady } from "../../../components/server/endpoints";
-import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { COPYING, ended } from "../fakes/copyingPods";
 import { addPod, NS, STATEFUL_SET, usage, type GateFixture } from "../fixtures/gateFixture";
 import type { Server, Servers } from "./servers";
 import type { Volume } from "./volume";
+import { CONFIG_KEY } from "../../../components/chart/objects";
 
 export const CONFIG_MAP = `${NS}/configmaps/openbao-config`;
 const REVISION = "controller-revision-hash";

@@ -6,7 +6,6 @@ import { at, textAt } from "../../../components/cluster/fields";
 import { readJournal } from "../../../components/cluster/journal";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
-import { CONFIG_KEY } from "../../../components/server/renderedConfig";
 import { FakeArgoCd } from "../fakes/fakeArgoCd";
 import { answerStartTests } from "../fakes/startTests";
 import { NS, OWNER, RELEASE, standaloneFixture, STATEFUL_SET } from "../fixtures/gateFixture";
@@ -17,6 +16,7 @@ import { Servers } from "./servers";
 import { Services } from "./services";
 import { Volume } from "./volume";
 import { LABELS } from "../fixtures/workloadObjects";
+import { CONFIG_KEY } from "../../../components/chart/objects";
 
 export const SETUPS = {
   delivery: ["flux", "helm", "argocd", "external"],

@@ -24,6 +24,7 @@ import {
 } from "../check";
 import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
+import { headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
@@ -192,7 +193,7 @@ export const followerChecks: readonly Check[] = [
       return fail(`the pods have a proxy, and NO_PROXY does not cover ${host}`, expected, remedy);
     }),
     remedy: ({ release }) =>
-      `Add .${release}-internal to NO_PROXY of the server (${VALUES.extraEnvironmentVars}). ${KEEP_NO_PROXY}`,
+      `Add .${headlessService(release)} to NO_PROXY of the server (${VALUES.extraEnvironmentVars}). ${KEEP_NO_PROXY}`,
   },
   // See openbao.org/api-docs/system/health.
   {
@@ -336,7 +337,7 @@ function describeWeakProbe({ readiness, readinessPath }: StatefulSetView): strin
  */
 function isOwnName(address: string, release: string): boolean {
   const match = /^https?:\/\/\$\((?:HOSTNAME|\w*POD_NAME)\)\.([^.:]+)[^:]*:8201\/?$/.exec(address);
-  return match?.[1] === `${release}-internal`;
+  return match?.[1] === headlessService(release);
 }
 
 function findDnsProblem(
@@ -345,7 +346,7 @@ function findDnsProblem(
   namespace: string,
 ) {
   const pinned = hostAliases.find(
-    (name) => /^-\d+\.(.+?)(?:\.|$)/.exec(name.slice(release.length))?.[1] === `${release}-internal`,
+    (name) => /^-\d+\.(.+?)(?:\.|$)/.exec(name.slice(release.length))?.[1] === headlessService(release),
   );
   if (pinned !== undefined)
     return {

@@ -10,6 +10,7 @@ import type { RemedyPart } from "../../../config/remedy";
 import { serverNameAmong } from "../../diagnosis/silentServer";
 import { serverValues } from "../shared/valuesRemedy";
 import { applyValues } from "../shared/remedyParts";
+import { headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 /** The chart defines this variable before BAO_API_ADDR, so Kubernetes expands it there. HOSTNAME comes too late. */
@@ -31,7 +32,7 @@ export function advertiseCoveredName(config: MigrationConfig, names = ""): Remed
   const { release, namespace } = config;
   const dnsNames = [...names.matchAll(/(?:^|, )DNS:([-*.a-z0-9]+)(?=,|$)/g)].map(([, name = ""]) => name);
   // The pods' short names resolve only in their own namespace.
-  const inNamespace = `${release}-internal.${namespace}`;
+  const inNamespace = `${headlessService(release)}.${namespace}`;
   const covered = dnsNames
     .map((name) => name.replace(/^[^.]*/, POD_NAME))
     .filter((host) => `${host}.`.startsWith(`${POD_NAME}.${inNamespace}.`))

@@ -24,6 +24,7 @@ import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../shared/remedyParts";
 import { keepRest } from "../shared/valuesRemedy";
+import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 /**
@@ -269,7 +270,8 @@ export const networkChecks: readonly Check[] = [
         }),
       );
     },
-    remedy: ({ release }) => `Use the chart's own headless Service, ${release}-internal, without changes.`,
+    remedy: ({ release }) =>
+      `Use the chart's own headless Service, ${headlessService(release)}, without changes.`,
   },
   // See github.com/devantler-tech/platform#1999, #2002.
   {
@@ -286,12 +288,12 @@ export const networkChecks: readonly Check[] = [
       return judgeObserved(state.activeEndpoints, expected, ({ pods }) =>
         pods.length === 1
           ? pass(pods[0]!, expected)
-          : fail(`${pods.length} behind ${release}-active`, expected),
+          : fail(`${pods.length} behind ${activeService(release)}`, expected),
       );
     },
     remedy: [
-      "Check whether a webhook keeps OpenBao from changing the label openbao-active, and whether the pods can reach the API server. This shows the label:",
-      kubectl(["get", "pods", "-L", "openbao-active"]),
+      `Check whether a webhook keeps OpenBao from changing the label ${ACTIVE_LABEL}, and whether the pods can reach the API server. This shows the label:`,
+      kubectl(["get", "pods", "-L", ACTIVE_LABEL]),
     ],
   },
   {

@@ -23,6 +23,7 @@ import { askToSet } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts";
 import { keepRest, wholeSecurityContext } from "../shared/valuesRemedy";
+import { activeService, headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 /**
@@ -46,8 +47,8 @@ export const raftStartChecks: readonly Check[] = [
         "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
       if (isOnRaft(state)) return notApplicable("the release is on Raft already");
       if (hasValuesAheadOfStop(state)) {
-        const service = `Service ${config.release}-active`;
-        const exists = valueOr(state.services, []).some(({ name }) => name === `${config.release}-active`);
+        const service = `Service ${activeService(config.release)}`;
+        const exists = valueOr(state.services, []).some(({ name }) => name === activeService(config.release));
         if (exists) return pass(`${service} exists`, expected);
         // If this program applies the values, a run may have died before they were rendered. The next run
         // applies them again, so it only matters whether that can succeed.
@@ -164,7 +165,7 @@ export const raftStartChecks: readonly Check[] = [
     waivable: true,
     examines: "the names in the first server's certificate, compared with the DNS names of all servers",
     judge: (state, { tls, release, replicas }) => {
-      const names = Array.from({ length: replicas }, (_, n) => `${release}-${n}.${release}-internal`);
+      const names = Array.from({ length: replicas }, (_, n) => `${release}-${n}.${headlessService(release)}`);
       const expected = `a certificate for ${names.join(", ")}`;
       if (tls === undefined || cutoverIsUnderWay(state))
         return notApplicable("TLS is off, or the cutover is in progress");
@@ -189,13 +190,13 @@ export const raftStartChecks: readonly Check[] = [
         shared === undefined
           ? undefined
           : [
-              `Let all servers be verified by a name that the certificate has. Or issue a new certificate for *.${release}-internal.`,
+              `Let all servers be verified by a name that the certificate has. Or issue a new certificate for *.${headlessService(release)}.`,
               setConfig({ "tls.serverName": shared }),
             ],
       );
     },
     remedy: (config, _now, state) => [
-      `Issue a certificate with these DNS names, or with *.${config.release}-internal, and put it into the server's TLS Secret.`,
+      `Issue a certificate with these DNS names, or with *.${headlessService(config.release)}, and put it into the server's TLS Secret.`,
       ...restartServer(config, state),
       "Or keep the certificate, and let all servers be verified by one of its names.",
       ...askToSet("tls.serverName", "that name"),

@@ -1,5 +1,4 @@
 import { TO_FILE_STORAGE } from "../../../config/rollbackMode";
-import { ACTIVE_LABEL } from "../../../release/values/raftObjects";
 import { NEXT_POD_CHECK } from "../../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod";
 import { valueOr } from "../../read/observed";
@@ -19,6 +18,7 @@ import {
 import { amount } from "../../../text/text";
 import { docsPath, pulumi } from "../../../config/commands";
 import { applyValues, stayWithOneNode } from "../shared/remedyParts";
+import { ACTIVE_LABEL, standbyService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 const UNDECIDED =
@@ -133,9 +133,9 @@ export const raftWriteChecks: readonly Check[] = [
       const { namespace, release } = config;
       const expected = "every route and Service keeps reaching the server until the cutover stops it";
       return judgeObserved(raftWrites, expected, ({ routes, services }) => {
-        const host = services.find(({ name }) => name === `${release}-standby`)?.hostName;
+        const host = services.find(({ name }) => name === standbyService(release))?.hostName;
         if (host !== undefined) {
-          const found = `external-dns would send ${host} to Service ${release}-standby, too, which has no endpoint before stage replicas`;
+          const found = `external-dns would send ${host} to Service ${standbyService(release)}, too, which has no endpoint before stage replicas`;
           return fail(found, expected, [
             `Set ${VALUES.standbyServiceEnabled} to false.`,
             applyValues(config),

@@ -23,6 +23,7 @@ import { askToSet } from "../../../config/remedy";
 import { applyValues, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
 import { keepRest } from "../shared/valuesRemedy";
+import { headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 const HOUR_MS = 3_600_000;
@@ -233,7 +234,7 @@ export const methodChecks: readonly Check[] = [
     judge: (state, config) => {
       const { method, release, serverConfig } = state;
       const first = `${config.release}-0`;
-      const expected = `retry_join with leader_api_addr of ${first}.${config.release}-internal, or ${AUTO_JOIN}`;
+      const expected = `retry_join with leader_api_addr of ${first}.${headlessService(config.release)}, or ${AUTO_JOIN}`;
       if (method.fromFileStorage) return notApplicable("this program writes retry_join itself");
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return judgeExisting(release, "the release", expected, ({ mode }) => {

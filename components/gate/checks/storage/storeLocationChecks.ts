@@ -8,6 +8,7 @@ import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from 
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
 import { selectorMatchesLabels } from "../../../cluster/selector";
+import { activeService, standbyService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 const BEGUN = "the cutover has stopped the old server";
@@ -177,7 +178,7 @@ export const storeLocationChecks: readonly Check[] = [
  */
 function isStandalone({ release, services }: ClusterState, config: MigrationConfig): boolean {
   if (deliveryOf(config).readsValues) return valueOr(release, undefined)?.mode === "standalone";
-  const haServices = [`${config.release}-active`, `${config.release}-standby`];
+  const haServices = [activeService(config.release), standbyService(config.release)];
   return services.known && !services.value.some(({ name }) => haServices.includes(name));
 }
 

@@ -30,6 +30,7 @@ import type { OpenEbsVolume } from "../../read/storage/readOpenEbs";
 import { bytesOf } from "../../../cluster/fields";
 import { serverValues } from "../shared/valuesRemedy";
 import { claimSizeCheck } from "./claimSizeCheck";
+import { headlessService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
 
 const GIB = 1024 ** 3;
@@ -335,7 +336,7 @@ export const volumeChecks: readonly Check[] = [
             );
             compareField("audit class", template("audit")?.storageClass, values.auditClass);
           }
-          compareField("serviceName", set.serviceName, `${config.release}-internal`);
+          compareField("serviceName", set.serviceName, headlessService(config.release));
           return failIfAny(found, "equal", expected);
         }),
       );

@@ -8,11 +8,12 @@ import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import type { UnsealerView } from "../../read/workloads/readUnsealers";
 import { neededServices } from "../../derived/unsealers";
+import { headlessService } from "../../../chart/objects";
 
 /** Returns the address of one server. It resolves while the server is sealed, and before the migration, too. */
 export function podAddress(ordinal: string, config: MigrationConfig, state?: ClusterState): string {
   const { release, namespace } = config;
-  return `${schemeOf(config, state)}://${release}-${ordinal}.${release}-internal.${namespace}.svc:8200`;
+  return `${schemeOf(config, state)}://${release}-${ordinal}.${headlessService(release)}.${namespace}.svc:8200`;
 }
 
 export function unsealerRemedy(
@@ -67,7 +68,7 @@ export function unsealerRemedy(
 function unsealScript(config: MigrationConfig, state?: ClusterState): string[] {
   const { release, replicas, tls } = config;
   const inPod = (...args: string[]) => commandLine(bao(...args), ANY_PLACE);
-  const serverName = tls?.serverName ?? `${release}-$n.${release}-internal`;
+  const serverName = tls?.serverName ?? `${release}-$n.${headlessService(release)}`;
   return [
     `for n in ${Array.from({ length: replicas }, (_, n) => n).join(" ")}; do`,
     `  export BAO_ADDR=${podAddress("$n", config, state)}`,

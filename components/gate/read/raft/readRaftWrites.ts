@@ -21,6 +21,7 @@ import { known, notKnown, valueOr, type Observed } from "../observed";
 import { isAllowed } from "../cluster/readAccess";
 import { merged } from "../../../release/values/mergeValues";
 import { renderWithHelm, whyHelmCannotAdopt } from "../../deliveries/helm/helmWrites";
+import { nodeIdPatch } from "../../../chart/raftRendering";
 
 /** The API server's answer to a dry run of one change that the Helm values for Raft will cause. */
 export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
@@ -150,7 +151,7 @@ function podSets(
   { rollback }: MigrationConfig,
 ): V1StatefulSet[] {
   const forward = writes.find(({ object }) => object.kind === "StatefulSet")?.patch;
-  const patches = rollback ? [raft.nodeIdPatch(set, false)] : [{}, ...(forward ? [forward] : [])];
+  const patches = rollback ? [nodeIdPatch(set, false)] : [{}, ...(forward ? [forward] : [])];
   return patches.map((patch) => merged(record(set), record(patch)));
 }
 

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { at, listAt, textAt } from "../../../cluster/fields";
 import { clean } from "../../../text/text";
-import { NODE_ID } from "../../../release/values/raftObjects";
 import { withoutCopyContainer } from "../../../cluster/copyContainer";
 import { fieldDrift } from "../../../release/record/fieldDrift";
+import { NODE_ID } from "../../../chart/objects";
 
 /**
  * Describes how the containers of the pod template differ from those of the running pod, apart from the node id

@@ -9,6 +9,7 @@ import { renderedStorage } from "../../../release/liveRelease";
 import type { HelmPlace } from "../../../release/record/helmName";
 import { helmRecord, helmRevisions } from "../../../release/record/helmRecord";
 import { deliveryOf } from "../../../release/deliveryOf";
+import { configMapName } from "../../../chart/objects";
 
 /** One revision of the Helm release, or of the StatefulSet where another tool applies the chart. */
 export interface ServerRevision {
@@ -44,7 +45,7 @@ async function ofHelm(
     const objects = parseAllDocuments(helmRecord(revision).manifest).map((one) => one.toJS() as KubeObject);
     const find = (kind: string, name: string): KubeObject | undefined =>
       objects.find((one) => textAt(one, "kind") === kind && nameOf(one) === name);
-    const configMap = find("ConfigMap", `${config.release}-config`);
+    const configMap = find("ConfigMap", configMapName(config.release));
     return {
       ...revisionOf(revision.revision, find("StatefulSet", config.release)),
       storage: configMap && renderedStorage(configMap),

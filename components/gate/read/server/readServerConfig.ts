@@ -25,6 +25,7 @@ import { effectiveValues, type DesiredValues } from "../../../release/release";
 import { at, textAt } from "../../../cluster/fields";
 import { clean } from "../../../text/text";
 import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
+import { CONFIG_KEY } from "../../../chart/objects";
 import { valueIn, VALUES } from "../../../chart/values";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
@@ -185,7 +186,7 @@ function sourceOf(value: unknown, configMap: unknown): ServerConfig | undefined 
 }
 
 function renderedText(configMap: unknown): string | undefined {
-  const text = at(configMap, "data", "extraconfig-from-values.hcl");
+  const text = at(configMap, "data", CONFIG_KEY);
   return typeof text === "string" ? text.slice(0, MAX_CONFIG) : undefined;
 }
 

@@ -1,6 +1,7 @@
 // Works out from a script and its variables which of the servers it addresses.
 import { isUnsealTool, UNSEAL_CALL, type Script } from "./scriptActions";
 import type { Alias, ServerNames } from "./serverNames";
+import { headlessService } from "../../../chart/objects";
 
 /** How a script reaches the servers. It has only names of the cluster's objects, and no text of the script. */
 export type Target =
@@ -104,7 +105,7 @@ function podsIn(text: string, isNear: boolean, names: ServerNames): string[] {
   const isInNamespace = isNear || words.includes(names.namespace);
   const found = words.flatMap((word) => {
     const [name = "", service, ...domain] = word.split(".");
-    const isAddress = service === `${names.release}-internal` && isOurDomain(domain, isNear, names);
+    const isAddress = service === headlessService(names.release) && isOurDomain(domain, isNear, names);
     if (isAddress && name === ANY) return [ANY];
     const [, prefix, ordinal = ""] = /^(.+)-(\d{1,2}|\*)$/.exec(name) ?? [];
     return prefix === names.release && (isAddress || (service === undefined && isInNamespace))

@@ -1,5 +1,6 @@
 // Collects the names and addresses under which a workload can reach the servers.
 import { at, labelsAt, listAt, matches, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { chartServices, headlessService } from "../../../chart/objects";
 
 export interface ServerNames {
   readonly namespace: string;
@@ -18,11 +19,6 @@ export interface Alias {
   readonly isRouted: boolean;
 }
 
-/** Returns the names of the chart's Services that have a cluster IP. */
-export function chartServices(release: string): string[] {
-  return ["", "-active", "-standby", "-ui"].map((suffix) => release + suffix);
-}
-
 /** @param routes the namespace's Ingresses and HTTPRoutes */
 export function serverNames(
   { namespace, release }: Pick<ServerNames, "namespace" | "release">,
@@ -34,7 +30,7 @@ export function serverNames(
   const selecting = allServices.filter(
     (one) => at(one, "spec", "selector") !== undefined && matches(labelsAt(one, "spec", "selector"), labels),
   );
-  const services = [...chartServices(release), `${release}-internal`, ...selecting.map(nameOf)];
+  const services = [...chartServices(release), headlessService(release), ...selecting.map(nameOf)];
   const aliasesOf = (object: unknown, service: string, isRouted: boolean): Alias[] =>
     services.includes(service) ? hostsOf(object).map((host) => ({ host, service, isRouted })) : [];
   return {
