@@ -39,23 +39,23 @@ type InStop = "repeated" | "outage";
 export type StepName = Pick<StepRecord, "id" | "script">;
 
 /** Decides whether a step is part of a migration method. */
-type Where = (path: MigrationMethod) => boolean;
+type Where = (method: MigrationMethod) => boolean;
 
 const EVERY: Where = () => true;
-const FILES: Where = (path) => path.fromFileStorage;
-const RESEED: Where = (path) => path.makesNewKeys;
-const SNAPSHOT: Where = (path) => path.usesSnapshot;
-const FROM_FILE: Where = (path) => path.fromSnapshotFile;
-const SOURCE: Where = (path) => !path.fromSnapshotFile;
-const STOPPED: Where = (path) => !path.keepsStore;
-const EMPTY: Where = (path) => path.startsEmpty;
-const RESTORED: Where = (path) => path.startsEmpty && path.usesSnapshot;
-const FINAL: Where = (path) => path.finalSnapshot;
+const FILES: Where = (method) => method.fromFileStorage;
+const RESEED: Where = (method) => method.makesNewKeys;
+const SNAPSHOT: Where = (method) => method.usesSnapshot;
+const FROM_FILE: Where = (method) => method.fromSnapshotFile;
+const SOURCE: Where = (method) => !method.fromSnapshotFile;
+const STOPPED: Where = (method) => !method.keepsStore;
+const EMPTY: Where = (method) => method.startsEmpty;
+const RESTORED: Where = (method) => method.startsEmpty && method.usesSnapshot;
+const FINAL: Where = (method) => method.finalSnapshot;
 /**
  * The migration methods on which the new store has exactly the content that the old server had when it was
  * stopped.
  */
-const SAME: Where = (path) => path.fromFileStorage || path.finalSnapshot;
+const SAME: Where = (method) => method.fromFileStorage || method.finalSnapshot;
 
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
@@ -236,17 +236,17 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
 /**
  * Returns all steps in their order for a cluster of `replicas` nodes, including the optional ones. The steps
  * of cleanup and rollback come last. `stepsForConfig` returns only the steps that a config needs.
- * @param path the migration method. The default is migrate.
+ * @param method the migration method. The default is migrate.
  */
-export function planSteps(replicas: number, path = MIGRATION_METHODS.migrate): StepRecord[] {
-  return expandPlan(replicas, path).map(({ record }) => record);
+export function planSteps(replicas: number, method = MIGRATION_METHODS.migrate): StepRecord[] {
+  return expandPlan(replicas, method).map(({ record }) => record);
 }
 
-function expandPlan(replicas: number, path: MigrationMethod): { record: StepRecord; options: Options }[] {
+function expandPlan(replicas: number, method: MigrationMethod): { record: StepRecord; options: Options }[] {
   const stages = Object.entries(PLAN) as [PlanStage, readonly Line[]][];
   return stages.flatMap(([stage, lines]) => {
     const stageLines = lines
-      .filter(([, , , where]) => where(path))
+      .filter(([, , , where]) => where(method))
       .flatMap((line) => forFollowers(line, replicas));
     return stageLines.map((line) => ({
       record: buildRecord(stage, line),
@@ -294,18 +294,18 @@ export function inputFromPlan(id: string, config: MigrationConfig): Partial<Writ
 }
 
 /** Returns, in order, the steps that step stop repeats if an earlier run did them. */
-export function preStopSteps(path: MigrationMethod): StepName[] {
-  return stepsInStop("cutover", path, "repeated");
+export function preStopSteps(method: MigrationMethod): StepName[] {
+  return stepsInStop("cutover", method, "repeated");
 }
 
 /** Returns, in order, the steps that the process of step stop continues with. Only a migration from file storage has any. */
-export function outageSteps(path: MigrationMethod): StepName[] {
-  return path.fromFileStorage ? stepsInStop("cutover", path, "outage") : [];
+export function outageSteps(method: MigrationMethod): StepName[] {
+  return method.fromFileStorage ? stepsInStop("cutover", method, "outage") : [];
 }
 
 /** Returns, in order, the steps that the process of step rollback-stop continues with. */
-export function rollbackOutageSteps(path: MigrationMethod): StepName[] {
-  return stepsInStop("rollback", path, "outage");
+export function rollbackOutageSteps(method: MigrationMethod): StepName[] {
+  return stepsInStop("rollback", method, "outage");
 }
 
 /** Returns true if the step comes after the stop of the server, in the cutover or in a rollback. */
@@ -317,8 +317,8 @@ export function followsStop(step: string): boolean {
   );
 }
 
-function stepsInStop(stage: PlanStage, path: MigrationMethod, when: InStop): StepName[] {
-  const lines = PLAN[stage].filter(([, , , where, , options]) => where(path) && options?.inStop === when);
+function stepsInStop(stage: PlanStage, method: MigrationMethod, when: InStop): StepName[] {
+  const lines = PLAN[stage].filter(([, , , where, , options]) => where(method) && options?.inStop === when);
   return lines.map(([id, script]) => ({ id, script }));
 }
 

@@ -67,7 +67,7 @@ export interface Step<S extends string = string, Result = object | void> {
    * outage, because starting a new process takes most of a second. They get this step's input. Pulumi still
    * starts their own processes afterwards, which find the work done.
    */
-  next?(path: MigrationMethod): readonly Step[];
+  next?(method: MigrationMethod): readonly Step[];
 }
 
 /**

@@ -167,7 +167,12 @@ const schema = z.strictObject({
 });
 
 /** A step's input after parsing, with the defaults filled in. */
-export type StepInput = z.output<typeof schema> & { hasSnapshotDrill?: boolean };
+export type StepInput = Omit<StoredInput, "path" | "way"> & {
+  method: StoredInput["path"];
+  rollbackMode?: StoredInput["way"];
+  hasSnapshotDrill?: boolean;
+};
+type StoredInput = z.output<typeof schema>;
 /** The input as the stack stores it. If a value changes, the step runs again. */
 export type WrittenInput = z.input<typeof schema>;
 
@@ -206,8 +211,11 @@ export function readStepInput(environment: NodeJS.ProcessEnv): StepInput {
       `${STEP_INPUT} is not set; a step reads its input from this environment variable, as JSON (see ${docsPath("steps.md")})`,
     );
   }
+  const { path, way, ...others } = schema.parse(JSON.parse(text));
   return {
-    ...schema.parse(JSON.parse(text)),
+    ...others,
+    method: path,
+    ...(way !== undefined && { rollbackMode: way }),
     ...(environment[SNAPSHOT_DRILL] === "1" && { hasSnapshotDrill: true }),
   };
 }

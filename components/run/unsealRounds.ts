@@ -9,7 +9,7 @@ import type { MigrationMethod } from "../config/migrationMethod";
 export interface RoundSettings {
   readonly release: string;
   readonly replicas: number;
-  readonly path: MigrationMethod;
+  readonly method: MigrationMethod;
   /** True if stage verify saves a snapshot, and restores it on a test server (step snapshot-drill). */
   readonly hasSnapshotDrill?: boolean | undefined;
 }
@@ -35,7 +35,7 @@ const OUTAGE = "OpenBao is unavailable until it is unsealed";
  * @param journal the entries of the current migration attempt
  */
 export function plannedRounds(settings: RoundSettings, journal: readonly JournalEntry[]): UnsealRound[] {
-  const { release, replicas, path, hasSnapshotDrill } = settings;
+  const { release, replicas, method, hasSnapshotDrill } = settings;
   const first = `${release}-0`;
   const rounds: UnsealRound[] = [];
   const add = (stage: Stage, step: string, target: string | number, purpose: string): void =>
@@ -46,11 +46,11 @@ export function plannedRounds(settings: RoundSettings, journal: readonly Journal
       target,
       purpose,
     });
-  if (path.fromFileStorage) {
+  if (method.fromFileStorage) {
     add("backup", "trial", 1, "the trial migration opens a copy of the store on Raft for the first time");
     add("backup", "trial", 2, "the trial's test server is restarted, to prove that the copy opens again");
   }
-  if (!path.keepsStore) add("cutover", "unseal-0", first, `${first} starts on Raft. ${OUTAGE}`);
+  if (!method.keepsStore) add("cutover", "unseal-0", first, `${first} starts on Raft. ${OUTAGE}`);
   const before = entriesBeforeGrowth(journal, replicas);
   const nodes = lastDone(before, "apply-replicas")?.observed.peers?.length ?? 1;
   for (let ordinal = nodes; ordinal < replicas; ordinal++) {
@@ -90,9 +90,9 @@ export function remainingRounds(settings: RoundSettings, journal: readonly Journ
  * costs a round, so the restarts that repeat what other steps prove are left out (see `WHY_NOT_RESTARTED`).
  */
 export function plannedRestarts(settings: RoundSettings, journal: readonly JournalEntry[]): string[] {
-  const { release, replicas, path, hasSnapshotDrill } = settings;
+  const { release, replicas, method, hasSnapshotDrill } = settings;
   // Without a trial migration, nothing else tests a second start. With one node, nothing tests a second server.
-  if (!path.fromFileStorage || replicas === 1)
+  if (!method.fromFileStorage || replicas === 1)
     return Array.from({ length: replicas }, (_, ordinal) => `${release}-${ordinal}`);
   // A cluster that grows from one node has had its drill, and the first server's config may now name the new nodes.
   const hasGrown = lastDone(entriesBeforeGrowth(journal, replicas), "restart-nodes") !== undefined;

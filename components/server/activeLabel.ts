@@ -51,6 +51,6 @@ export async function labelActive(ctx: StepContext, state: ServerState, active: 
  * even if the values for Raft are merged before the cutover asks for them. Until then nothing selects the label.
  */
 export async function labelAheadOfValues(ctx: StepContext): Promise<void> {
-  if (deliveryOf(ctx.input).userAppliesValues && ctx.input.path.fromFileStorage)
+  if (deliveryOf(ctx.input).userAppliesValues && ctx.input.method.fromFileStorage)
     await labelActive(ctx, await readServerState(ctx), true);
 }

@@ -33,7 +33,7 @@ export interface ServerState {
 
 /** @throws Error if the release or the StatefulSet is missing. */
 export async function readServerState(ctx: StepContext): Promise<ServerState> {
-  const { release: name, path: method } = ctx.input;
+  const { release: name, method } = ctx.input;
   const pod = findPod(ctx, `${name}-0`);
   const [release, statefulSet, pod0, status0, migrationEntry] = await Promise.all([
     readRelease(ctx.kube, ctx.input),

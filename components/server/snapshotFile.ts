@@ -33,7 +33,7 @@ export async function recordedSnapshot({
   input,
   journal,
 }: StepContext): Promise<JournalEntry<"snapshot"> | undefined> {
-  if (input.path.fromSnapshotFile) return journal.done("snapshot");
+  if (input.method.fromSnapshotFile) return journal.done("snapshot");
   const taken = (await journal.entries()).filter(isEntryOf("snapshot", "done"));
   return taken.findLast(({ observed }) => typeof observed.nodeId === "string");
 }

@@ -33,5 +33,5 @@ export function isBlockedByGuard(
   { input }: StepContext,
   { isMigrated, valuesSelectRaft, status0 }: ServerState,
 ): boolean {
-  return input.path.fromFileStorage && valuesSelectRaft && !isMigrated && status0 === undefined;
+  return input.method.fromFileStorage && valuesSelectRaft && !isMigrated && status0 === undefined;
 }

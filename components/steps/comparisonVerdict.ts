@@ -33,7 +33,7 @@ export const HOW_TO_ACCEPT =
 
 /** Returns true if step carry has verified the copy, and the user has not asked for a strict comparison. */
 export async function toleratesClients({ input, journal }: StepContext): Promise<boolean> {
-  if (input.strict === true || !input.path.fromFileStorage) return false;
+  if (input.strict === true || !input.method.fromFileStorage) return false;
   const entries = await journal.entries();
   // The pod that has verified the copy may be gone before a run reads its result.
   const isUnread = phaseOf(entries).copiesInPod && entries.some(isEntryOf("carry", "found"));

@@ -70,14 +70,14 @@ export function inventoryStep(
           state: "done",
           observed: { note: "the data is on Raft already; the inventory stays as it was" },
         };
-      const wrongStorage = ctx.input.path.fromFileStorage && status0?.storageType !== "file";
+      const wrongStorage = ctx.input.method.fromFileStorage && status0?.storageType !== "file";
       if (status0 === undefined || wrongStorage || status0.sealed || (of === "moved" && !isMigrated)) {
         const found =
           status0 === undefined ? "no answer" : `storage "${status0.storageType}", sealed ${status0.sealed}`;
         return {
           state: "refuse",
           hazard: "H2",
-          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.path.fromFileStorage ? " on file storage" : ""}`,
+          why: `${ctx.input.release}-0: ${found}; expected an unsealed server${ctx.input.method.fromFileStorage ? " on file storage" : ""}`,
         };
       }
       return { state: "todo", observed: { clusterId: status0.clusterId, version: status0.version } };
@@ -86,10 +86,10 @@ export function inventoryStep(
     async act(ctx) {
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
-      const { path, namespace, release } = ctx.input;
-      const namesOnly = path.fromFileStorage && of === "source";
+      const { method, namespace, release } = ctx.input;
+      const namesOnly = method.fromFileStorage && of === "source";
       const earlier =
-        path.fromFileStorage && label === "cutover"
+        method.fromFileStorage && label === "cutover"
           ? await loadInventory(ctx.kube, namespace, "backup")
           : undefined;
       const take = () => takeInventoryFromPod(ctx, `${release}-0`, { namesOnly });
@@ -144,7 +144,7 @@ export function compareStep(
     },
 
     async act(ctx): Promise<Facts<CompareStep>> {
-      const label = later?.label ?? ctx.input.path.comparedWith;
+      const label = later?.label ?? ctx.input.method.comparedWith;
       const before = await loadInventory(ctx.kube, ctx.input.namespace, label);
       if (before === undefined) {
         throw new Refused(
@@ -245,7 +245,7 @@ export async function takeInventoryFromPod(
     loadEarlier: async () => {
       const load = (label: string) =>
         loadInventory(ctx.kube, ctx.input.namespace, label).catch(() => undefined);
-      return (await load(ctx.input.path.comparedWith)) ?? load("backup");
+      return (await load(ctx.input.method.comparedWith)) ?? load("backup");
     },
     log: (message, isProgress) => (isProgress ? logProgress(ctx, message) : ctx.log(message)),
   };
@@ -258,12 +258,12 @@ export async function takeInventoryFromPod(
  * Returns a log line that lists what the API cannot show, and names the other verification that covers it on
  * this migration method.
  */
-function unreadLine({ input: { path } }: StepContext): string {
+function unreadLine({ input: { method } }: StepContext): string {
   const unread =
     "not compared through the API: passwords, AppRole secret ids, cubbyholes, and issued and revoked certificates";
-  if (path.fromFileStorage)
+  if (method.fromFileStorage)
     return `${unread}. Step carry has verified the ciphertext of every storage entry, including these`;
-  return path.finalSnapshot || path.fromSnapshotFile
+  return method.finalSnapshot || method.fromSnapshotFile
     ? `${unread}. They are in the snapshot, whose checksums were verified`
     : unread;
 }

@@ -41,7 +41,7 @@ export function restartStep(
 
     async act(ctx): Promise<Facts<RestartStep>> {
       // Somebody with another copy of the key may have taken over since the last unseal.
-      if (id === "restart-nodes" && !ctx.input.path.startsEmpty)
+      if (id === "restart-nodes" && !ctx.input.method.startsEmpty)
         await assertProven(ctx, useKeyHolders(ctx.input));
       const first = await firstPods(ctx, id);
       const unchanged = (now: ReadonlyMap<string, string>): string[] =>

@@ -137,7 +137,7 @@ export async function runWithNext(
 ): Promise<StepResult> {
   const first = contextOf(id);
   // The following steps are loaded now, before the first step stops OpenBao.
-  const following = first.input.withNext === true ? (step.next?.(first.input.path) ?? []) : [];
+  const following = first.input.withNext === true ? (step.next?.(first.input.method) ?? []) : [];
   const runAll = async (): Promise<StepResult> => {
     const result = await runJournalled(step, first);
     if (result.result === "done") await runFollowing(following, contextOf, onNext);

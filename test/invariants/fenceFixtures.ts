@@ -287,7 +287,7 @@ function notCarriedBack(): FenceFixture {
     async make() {
       const fixture = noServer(await moved("rollback-swap").wrote("rollback-begin", "act"));
       fixture.kube.onWrite(({ path }) => path === SCALE && void fixture.pod0("rev-1").onRaft());
-      return { context: jobsEnd(fixture, 21, {}).with({ way: "keep-writes" }) };
+      return { context: jobsEnd(fixture, 21, {}).with({ rollbackMode: "keep-writes" }) };
     },
   };
 }

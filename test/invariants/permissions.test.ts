@@ -87,7 +87,7 @@ describe("the rights that the gate asks for (F59)", () => {
         const used = new Set<string>();
         for (const make of [...Object.values(fixtures), ...Object.values(carryFixtures)]) {
           const fixture = await make(new StepFixture(record.id));
-          const input = { ...fixture.context.input, path: method, reseed: RESEED };
+          const input = { ...fixture.context.input, method, reseed: RESEED };
           for (const permission of await permissionsOf(fixture, await scriptOf(record.script), input))
             used.add(permission);
         }

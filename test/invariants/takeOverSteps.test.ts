@@ -92,7 +92,7 @@ describe("every step before the stop finds its work done without a token, a key 
       fixture.onRaft({ initialized: false, sealed: true });
       const snapshot = { file: MISSING_FILE, from: "source", maxAgeHours: 24 } as const;
       const before = stepsBefore("stop", planSteps(3, method));
-      assert.deepEqual(await unfinished(fixture, before, { path: method, snapshot }), []);
+      assert.deepEqual(await unfinished(fixture, before, { method, snapshot }), []);
     });
 });
 
@@ -116,7 +116,7 @@ describe("a rollback in an outage reaches its stop without a token, with any for
   for (const mode of TO_FILE_STORAGE)
     for (const [state, reach] of Object.entries(DOWN))
       it(`in mode ${mode}, if ${state}`, async () => {
-        const modeInput = mode === "keep-writes" ? { way: mode } : {};
+        const modeInput = mode === "keep-writes" ? { rollbackMode: mode } : {};
         const steps = planSteps(3).filter(
           ({ rollbackModes, needs }) => rollbackModes?.includes(mode) && needs === undefined,
         );

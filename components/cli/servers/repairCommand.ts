@@ -104,7 +104,7 @@ async function restore(ctx: StepContext, command: CommandContext, facts: StatusF
 
 /** Starts the voters that the Helm values do not count yet, and replaces a pod that has started with the old values. */
 async function startServers(ctx: StepContext, command: CommandContext): Promise<void> {
-  const { namespace, release, path: method, podTimeoutSeconds } = ctx.input;
+  const { namespace, release, method, podTimeoutSeconds } = ctx.input;
   const facts = await until<StatusFacts>("the StatefulSet for Raft", podTimeoutSeconds, async () => {
     const seen = await command.readFacts();
     const isApplied = valueOr(seen.statefulSet, undefined)?.setsNodeId === true || !method.fromFileStorage;

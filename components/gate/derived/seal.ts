@@ -117,5 +117,5 @@ export function nodesToRestart(state: ClusterState, config: Settings): string | 
 }
 
 function roundSettings({ method }: ClusterState, { release, replicas, backup }: Settings): RoundSettings {
-  return { release, replicas, path: method, hasSnapshotDrill: backup?.snapshotFile !== undefined };
+  return { release, replicas, method, hasSnapshotDrill: backup?.snapshotFile !== undefined };
 }

@@ -20,7 +20,7 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
   const entries = await ctx.journal.entries();
   // The values have one replica until all followers have joined.
   const replicas = joinedNodes(entries, input.replicas) === input.replicas ? input.replicas : 1;
-  const needsLayer = input.path.fromFileStorage || !wantsRaft(await readRelease(kube, input));
+  const needsLayer = input.method.fromFileStorage || !wantsRaft(await readRelease(kube, input));
   const values = mergedChanges(
     needsLayer ? raftLayer(await lastRaftConfig(ctx), input.delivery) : {},
     replicasLayer(replicas, addedServiceValues(entries)),

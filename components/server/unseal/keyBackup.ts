@@ -16,7 +16,7 @@ import type { Concealed } from "../../openbao/keys/concealed";
  * @returns the name of the backup, for the journal, or undefined if there is no key to copy
  */
 export async function backUpKeys(ctx: StepContext): Promise<string | undefined> {
-  const { namespace, keySecret, keyFile, path: method } = ctx.input;
+  const { namespace, keySecret, keyFile, method } = ctx.input;
   if (keyFile !== undefined) return undefined;
   const name = method.makesNewKeys ? await reseedBackupName(ctx) : undefined;
   const backup = await withInitRefusals(ctx, () => backUpKeySecret(ctx.kube, namespace, keySecret, name));

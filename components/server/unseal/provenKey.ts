@@ -123,7 +123,7 @@ function decodeEntries(text: string): SealedEntries {
 }
 
 async function proofEntry(ctx: StepContext) {
-  const { fromFileStorage, keyProvedBy } = ctx.input.path;
+  const { fromFileStorage, keyProvedBy } = ctx.input.method;
   // The key-proof entry applies to file storage only.
   if (fromFileStorage) return newestProof(await ctx.journal.entries());
   for (const step of keyProvedBy) {
@@ -162,7 +162,7 @@ export async function hasOtherKey(ctx: StepContext): Promise<boolean> {
  * @throws Refused if the key is wrong (F24)
  */
 export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
-  if (ctx.input.unseal !== "secret" || !ctx.input.path.fromFileStorage) return;
+  if (ctx.input.unseal !== "secret" || !ctx.input.method.fromFileStorage) return;
   const journal = await ctx.journal.entries();
   if (newestProof(journal)?.observed.opener !== "people") return;
   // Without a leader there is an outage, which a Job would prolong. The sealed server rejects a wrong key itself.

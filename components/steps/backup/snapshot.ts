@@ -48,7 +48,7 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
   async observe(ctx): Promise<Observation<"snapshot">> {
     const current = await readServerState(ctx);
     const done = await recordedSnapshot(ctx);
-    const { fromSnapshotFile: isUserFile, finalSnapshot } = ctx.input.path;
+    const { fromSnapshotFile: isUserFile, finalSnapshot } = ctx.input.method;
     const hasFile = () =>
       isUserFile ? matchesJournal(done, snapshotPath(ctx)) : existsSync(snapshotPath(ctx));
     // The remedy if the store was rekeyed after the snapshot: the new key cannot decrypt the existing file
@@ -101,7 +101,7 @@ export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
 
   async act(ctx): Promise<Facts<"snapshot">> {
     const file = snapshotPath(ctx);
-    const isUserFile = ctx.input.path.fromSnapshotFile;
+    const isUserFile = ctx.input.method.fromSnapshotFile;
     // If the file exists, an earlier run wrote it and was killed before it updated the journal. The file is
     // verified like a new one.
     const seconds = isUserFile || existsSync(file) ? undefined : await downloadSnapshot(ctx, file);

@@ -23,7 +23,7 @@ export const fenceFileStorage: Step<"fence-file-storage", Facts<"fence-file-stor
     const done = await ctx.journal.done("fence-file-storage");
     if (done !== undefined) return { state: "done", observed: done.observed };
     const { setAsideFrom } = rollbackState(await ctx.journal.entries());
-    if (!ctx.input.path.fromFileStorage && setAsideFrom === "raft")
+    if (!ctx.input.method.fromFileStorage && setAsideFrom === "raft")
       return { state: "done", observed: { note: "the source had no file storage" } };
     const { isMigrated, pod0 } = await readServerState(ctx);
     if (isMigrated) return { state: "todo", observed: { node: pod0?.spec?.nodeName } };

@@ -53,7 +53,7 @@ export const gitKeys: Step<"git-keys", KeyCopyComparison> = {
   async observe(ctx): Promise<Observation<"git-keys">> {
     const live = await liveKeys(ctx);
     const place = keyFilePlace(ctx);
-    if (!ctx.input.path.makesNewKeys)
+    if (!ctx.input.method.makesNewKeys)
       return observeUnchangedKeys(
         ctx,
         await convertLandRefusal("H6", () => readSopsKeyFile(place, live)),

@@ -39,7 +39,7 @@ export const pause: Step<"pause"> = {
     // Do not suspend the release of a migration that has completed. Its records of OpenBao's content (the
     // inventories) were removed when it was made permanent, so the run could never reach the step that
     // resumes the release.
-    if (ctx.input.path.fromFileStorage && !midway && isMigrated && wantsRaft(release) && !isMarked(release)) {
+    if (ctx.input.method.fromFileStorage && !midway && isMigrated && wantsRaft(release) && !isMarked(release)) {
       return {
         state: "refuse",
         hazard: "F5",
@@ -58,7 +58,7 @@ export const pause: Step<"pause"> = {
     if (!(await isPastStop(ctx))) {
       await refuseObstacle(ctx);
       // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.
-      if (!ctx.input.path.keepsStore) await proveSoleSuccessor(ctx, "cutover");
+      if (!ctx.input.method.keepsStore) await proveSoleSuccessor(ctx, "cutover");
       await proveFollowers(ctx);
       await refuseLosingEdits(ctx);
       await deliveryOf(ctx.input).prove(ctx);

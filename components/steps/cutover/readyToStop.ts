@@ -33,19 +33,19 @@ const UPLOAD_FACTOR = 2;
  * @throws Refused (F14, F26, F28, F29, F65, I18)
  */
 export async function refuseUnready(ctx: StepContext, node: string | undefined): Promise<void> {
-  const { path } = ctx.input;
-  if (!path.startsEmpty) return;
+  const { method } = ctx.input;
+  if (!method.startsEmpty) return;
   await refuseLosingEdits(ctx);
   await refuseSubfolder(ctx);
   await refuseMissingTools(ctx, node);
-  if (path.makesNewKeys) return;
+  if (method.makesNewKeys) return;
   const read = (await recordedSnapshot(ctx))?.observed ?? {};
-  if (path.finalSnapshot) {
+  if (method.finalSnapshot) {
     await refuseUnwritable(`${snapshotPath(ctx)}.final`);
     await refuseSlowUpload(ctx, Number(read.seconds));
   }
   const file = String(read.file);
-  if (path.fromSnapshotFile) {
+  if (method.fromSnapshotFile) {
     await provenKey(
       ctx,
       "Set openbao-migration:snapshot.file to a snapshot that was taken with the new keys, and repeat stage backup.",

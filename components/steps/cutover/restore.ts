@@ -83,7 +83,7 @@ export const restore: Step<"restore"> = {
     const noted = await snapshotToRestore(ctx);
     // The snapshot file may have been lost with the machine of an earlier run. In that case the key is
     // checked against the journal instead of the file.
-    const isGone = ctx.input.path.finalSnapshot && !existsSync(noted.file);
+    const isGone = ctx.input.method.finalSnapshot && !existsSync(noted.file);
     if (isGone) await provenKey(ctx);
     else await withStoredKey(ctx, () => verifySnapshotAndKey(ctx, noted.file, noted.sha256));
     // Verifying a large snapshot takes minutes, so check again that nobody else has initialised the server in
@@ -134,7 +134,7 @@ export const restore: Step<"restore"> = {
  * file that the user provided.
  */
 async function snapshotToRestore(ctx: StepContext): Promise<{ file: string; sha256: string }> {
-  const step = ctx.input.path.finalSnapshot ? "final-snapshot" : "snapshot";
+  const step = ctx.input.method.finalSnapshot ? "final-snapshot" : "snapshot";
   const { file, sha256 } = (await ctx.journal.done(step))?.observed ?? {};
   if (typeof file !== "string" || typeof sha256 !== "string")
     throw new Refused(`the journal does not record a snapshot from step ${step}`, "F72");

@@ -49,7 +49,7 @@ export const roll: Step<"roll"> = {
     if (!isPodOutdated(current)) return endBackOff(ctx, `${ctx.input.release}-0`);
     // The old pod runs on file storage, or does not answer. It may have accepted writes since the data was
     // copied to Raft, so the copy is repeated before the start on Raft.
-    if (ctx.input.path.fromFileStorage && current.status0?.storageType !== "raft") return start(ctx);
+    if (ctx.input.method.fromFileStorage && current.status0?.storageType !== "raft") return start(ctx);
     await replacePod(ctx, `${ctx.input.release}-0`, uid);
   },
 
@@ -79,7 +79,7 @@ export const roll: Step<"roll"> = {
  */
 async function isLeftStopped(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
   if ((statefulSet.spec?.replicas ?? 0) > 0 || (await ctx.journal.done("roll")) !== undefined) return false;
-  return (await ctx.journal.done(ctx.input.path.readyBy)) !== undefined;
+  return (await ctx.journal.done(ctx.input.method.readyBy)) !== undefined;
 }
 
 /**
@@ -87,7 +87,7 @@ async function isLeftStopped(ctx: StepContext, { statefulSet }: ServerState): Pr
  * it again.
  */
 async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerState): Promise<boolean> {
-  if ((statefulSet.spec?.replicas ?? 0) > 0 || !ctx.input.path.startsEmpty) return false;
+  if ((statefulSet.spec?.replicas ?? 0) > 0 || !ctx.input.method.startsEmpty) return false;
   return (await ctx.journal.done("roll")) !== undefined;
 }
 
@@ -96,7 +96,7 @@ async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerSta
  * checks that the Raft store is complete and up to date.
  */
 async function start(ctx: StepContext): Promise<void> {
-  if (ctx.input.path.fromFileStorage) await repeatMigrateJob(ctx);
+  if (ctx.input.method.fromFileStorage) await repeatMigrateJob(ctx);
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
 }
 
@@ -105,7 +105,7 @@ async function start(ctx: StepContext): Promise<void> {
  * or the user's Jobs (reseed) will fill it, once the old store has been moved out of the way.
  */
 async function mayBeEmpty(ctx: StepContext): Promise<boolean> {
-  const { startsEmpty, readyBy } = ctx.input.path;
+  const { startsEmpty, readyBy } = ctx.input.method;
   return startsEmpty && (await ctx.journal.done(readyBy)) !== undefined;
 }
 

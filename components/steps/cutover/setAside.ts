@@ -34,7 +34,7 @@ export const setAside: Step<"set-aside", Facts<"set-aside">> = {
     if (done !== undefined) return { state: "done", observed: done.observed };
     if (current.isMigrated)
       return { state: "done", observed: { note: "the data is in its new place already" } };
-    const fromSource = ctx.input.path.finalSnapshot;
+    const fromSource = ctx.input.method.finalSnapshot;
     if (isStarted(current)) {
       const why = `${ctx.input.release}-0 is running, so its store is in use${fromSource ? ". What clients have written will be migrated, too" : ""}`;
       return { state: "refuse", hazard: "F22", why, remedy: stopServerRemedy(ctx) };
@@ -51,12 +51,12 @@ export const setAside: Step<"set-aside", Facts<"set-aside">> = {
   },
 
   async act(ctx): Promise<Facts<"set-aside">> {
-    while (ctx.input.path.finalSnapshot && (await needsFinalSnapshot(ctx, await readServerState(ctx))))
+    while (ctx.input.method.finalSnapshot && (await needsFinalSnapshot(ctx, await readServerState(ctx))))
       await snapshotAgain(ctx);
     // A migration that starts with an empty store and new keys (reseed) does not need the old key, so it
     // copies the key Secret without testing it. The other migration methods refuse a wrong key before any
     // file is moved.
-    const keyCopy = ctx.input.path.makesNewKeys
+    const keyCopy = ctx.input.method.makesNewKeys
       ? await backUpKeys(ctx)
       : await backUpTestedKeys(ctx, (await provenKey(ctx)).unsealKey);
     const env = await migrationEnv(ctx);

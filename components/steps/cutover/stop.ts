@@ -60,7 +60,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
 
   async observe(ctx): Promise<Observation<"stop">> {
     const current = await readServerState(ctx);
-    const { fromFileStorage, neededToStop } = ctx.input.path;
+    const { fromFileStorage, neededToStop } = ctx.input.method;
     // The Helm values do not show whether the server was stopped: they are applied before the stop, or have
     // always selected Raft. So the journal decides, by whether the data was copied (step carry) or the old
     // store was moved away (step set-aside).
@@ -131,7 +131,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
     // Check the key again: the repeated steps take minutes on a large store, and the Secret may have changed
     // in the meantime.
     const unsealMethod =
-      ctx.input.path.fromFileStorage &&
+      ctx.input.method.fromFileStorage &&
       (await assertProven(ctx, "Repeat stage backup, which tests the new key."));
     await refuseObstacle(ctx);
     await refuseUnready(ctx, pod0?.spec?.nodeName);
@@ -149,7 +149,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
       ctx.log(
         "the server stops now. The key holders are asked for their key shares as soon as the data is on Raft",
       );
-    if (ctx.input.path.fromFileStorage && (await prepareCopy(ctx, current)))
+    if (ctx.input.method.fromFileStorage && (await prepareCopy(ctx, current)))
       return restartServer(ctx, pod0?.metadata?.uid);
     await stopAllServers(ctx, "cutover", () => beginOutage(ctx, "run"));
   },
@@ -163,7 +163,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
 
   recover: withdrawAfter,
 
-  next: (path) => outageSteps(path).map(({ script }) => loadStep(script)),
+  next: (method) => outageSteps(method).map(({ script }) => loadStep(script)),
 };
 
 /**
@@ -229,7 +229,7 @@ async function repeatPreStopSteps(ctx: StepContext): Promise<void> {
   // Each step uses the result of the step before it, so every step after the first outdated one is repeated
   // too.
   let isStale = false;
-  for (const record of preStopSteps(ctx.input.path)) {
+  for (const record of preStopSteps(ctx.input.method)) {
     const done = await ctx.journal.done(record.id);
     if (done === undefined) continue;
     isStale ||= done.holder !== ctx.lease.holder;

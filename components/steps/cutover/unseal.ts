@@ -69,7 +69,7 @@ export const unseal: Step<"unseal-0"> = {
     ]);
     // A migration that starts empty instead of copying the data (reseed) initialises a new cluster, so its
     // cluster id is expected to differ.
-    const before = ctx.input.path.makesNewKeys ? undefined : inventoried?.observed.clusterId;
+    const before = ctx.input.method.makesNewKeys ? undefined : inventoried?.observed.clusterId;
     if (typeof before === "string" && status.clusterId !== before) {
       throw new Refused(
         `the cluster id is ${status.clusterId}, but was ${before} before the migration`,

@@ -46,7 +46,7 @@ export async function withdrawAfter(ctx: StepContext, error: Error): Promise<voi
  * with its old config. A server that these values are replacing gets back faster if the cutover continues.
  */
 export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
-  if (!ctx.input.path.fromFileStorage) return false;
+  if (!ctx.input.method.fromFileStorage) return false;
   const [now, entries] = await Promise.all([readServerState(ctx), ctx.journal.entries()]);
   const { release, statefulSet, pod0, status0 } = now;
   const isStopped =

@@ -70,16 +70,16 @@ export const ending: Step<"ending", Facts<"ending">> = {
 
 /** Says which copies of the data and of the keys remain. The report lists the other objects. */
 async function remainingCopies(ctx: StepContext, entries: readonly JournalEntry[]): Promise<string[]> {
-  const { release, path } = ctx.input;
+  const { release, method } = ctx.input;
   const keyCopies = new Set(entries.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
   const place =
     rollbackState(entries).setAsideFrom === "file" ? "beside Raft's files" : "in .openbao-raft-migration";
-  const onVolume = path.fromFileStorage
+  const onVolume = method.fromFileStorage
     ? `The old file storage stays on claim data-${release}-0 until you set the config key cleanup.fileData.`
     : `The old store stays on claim data-${release}-0, ${place}, until you remove it.`;
   const claim = await findDataClaim(ctx, `${release}-0`).catch(() => undefined);
   const isGone =
-    path.keepsStore ||
+    method.keepsStore ||
     lastDone(entries, "cleanup-file-data") !== undefined ||
     isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), entries);
   return [

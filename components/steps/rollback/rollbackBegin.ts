@@ -39,9 +39,9 @@ export const rollbackBegin: Step<"rollback-begin"> = {
     const entries = await ctx.journal.entries();
     const state = rollbackState(entries);
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
-    const { path, way: rollbackMode } = ctx.input;
-    const source = path.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath = rollbackMode === "one-node" ? undefined : methodRefusal(path, state, source);
+    const { method, rollbackMode } = ctx.input;
+    const source = method.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
+    const otherPath = rollbackMode === "one-node" ? undefined : methodRefusal(method, state, source);
     if (otherPath !== undefined) return { state: "refuse", hazard: "F80", why: otherPath };
     const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
@@ -90,13 +90,13 @@ export const rollbackBegin: Step<"rollback-begin"> = {
   async act(ctx) {
     const { release, isMigrated } = await readServerState(ctx);
     // The stop repeats this proof, but by then the followers may have lost their votes.
-    if (isMigrated && ctx.input.way !== "one-node") await proveSoleSuccessor(ctx, "rollback");
+    if (isMigrated && ctx.input.rollbackMode !== "one-node") await proveSoleSuccessor(ctx, "rollback");
     if (!isPaused(release)) await pauseAll(ctx);
     await endLeaderOnly(ctx);
     await removeCopyContainer(ctx);
   },
 
-  verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.way }),
+  verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.rollbackMode }),
 };
 
 function nothingDone(note: string): Observation<"rollback-begin"> {
@@ -113,6 +113,6 @@ async function hasBegun({ journal, input }: StepContext): Promise<boolean> {
   const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
   return (
     done > entries.findLastIndex(isForward) &&
-    currentRollbackMode(entries) === (input.way ?? "discard-writes")
+    currentRollbackMode(entries) === (input.rollbackMode ?? "discard-writes")
   );
 }

@@ -72,14 +72,14 @@ export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">
     if (now.keyId !== before.keyId) return notCompared(ctx, "the HMAC key of the stored inventory is gone");
     const counted = (await hasRaftInventory(ctx)) ? await loadIfComplete(ctx, "rollback") : undefined;
     const onRaft = counted?.keyId === now.keyId ? counted : undefined;
-    const options = { volatile, inUse: strict !== true && ctx.input.path.fromFileStorage };
+    const options = { volatile, inUse: strict !== true && ctx.input.method.fromFileStorage };
     const comparison = compareInventory(before, now, options);
     writeNames(ctx, () => [
       ...differenceNames(before, now, options),
       ...(onRaft ? differenceNames(onRaft, now, { volatile: [] }).map((name) => `on Raft, ${name}`) : []),
     ]);
     const { fileDataAsOf } = rollbackState(await ctx.journal.entries());
-    if (ctx.input.way === undefined)
+    if (ctx.input.rollbackMode === undefined)
       ctx.log(
         `the content is as of ${fileDataAsOf ?? "an unknown time"}; what clients have written to Raft since then is not included`,
       );

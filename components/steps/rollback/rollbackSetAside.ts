@@ -35,7 +35,7 @@ export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollb
       return { state: "done", observed: { claimUid: claim.metadata?.uid } };
     }
     const replicas = current.statefulSet.spec?.replicas ?? 0;
-    const storage = ctx.input.way === "one-node" ? "raft" : "file";
+    const storage = ctx.input.rollbackMode === "one-node" ? "raft" : "file";
     const store = storage === "raft" ? "Raft" : "file storage";
     if (
       current.status0?.storageType !== storage ||

@@ -70,7 +70,7 @@ export const rollbackStop: Step<"rollback-stop"> = {
     // Secret must still contain that key. The check does not apply to the other migration methods, where step
     // rollback-init restores the old key, or to the mode keep-writes, which copies Raft's keyring back with
     // the data.
-    if (ctx.input.path.fromFileStorage && ctx.input.way === undefined && (await hasOtherKey(ctx))) {
+    if (ctx.input.method.fromFileStorage && ctx.input.rollbackMode === undefined && (await hasOtherKey(ctx))) {
       return { state: "refuse", hazard: "F24", why: `${keyPlace(ctx.input)} ${OTHER_KEY}` };
     }
     return {
@@ -82,14 +82,14 @@ export const rollbackStop: Step<"rollback-stop"> = {
   async act(ctx) {
     // The old values are applied during the outage, unless the user has applied them already.
     if (!deliveryOf(ctx.input).userAppliesValues) await refuseLosingEdits(ctx);
-    if (ctx.input.way === "keep-writes") await assertReadyToKeepWrites(ctx);
+    if (ctx.input.rollbackMode === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
     await stopAllServers(ctx, "rollback", async () => {
       const isAvailable = async (): Promise<boolean> =>
         (await readServerState(ctx)).status0?.sealed === false;
       await renewLogin(ctx.kube.config, isAvailable);
       await ctx.lease.assertHeld();
-      if (ctx.input.way === "keep-writes" && (await isServingRaft(ctx))) await recordRaftIssuers(ctx);
+      if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx))) await recordRaftIssuers(ctx);
       await refuseUnwatchedOutage(isAvailable);
       announceOutage(ctx);
     });
@@ -100,7 +100,7 @@ export const rollbackStop: Step<"rollback-stop"> = {
     return { replicas: 0 };
   },
 
-  next: (path) => rollbackOutageSteps(path).map(({ script }) => loadStep(script)),
+  next: (method) => rollbackOutageSteps(method).map(({ script }) => loadStep(script)),
 };
 
 async function isServingRaft(ctx: StepContext): Promise<boolean> {

@@ -62,7 +62,7 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
         ],
       };
     }
-    return { state: "todo", observed: ctx.input.way === "keep-writes" ? { keepsWrites: true } : {} };
+    return { state: "todo", observed: ctx.input.rollbackMode === "keep-writes" ? { keepsWrites: true } : {} };
   },
 
   async act(ctx): Promise<Facts<"rollback-swap">> {
@@ -85,7 +85,7 @@ export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
       timeoutSeconds: ctx.input.copyTimeoutSeconds,
       ...(typeof node === "string" && { node }),
     };
-    const facts = await (ctx.input.way === "keep-writes"
+    const facts = await (ctx.input.rollbackMode === "keep-writes"
       ? swapKeepingWrites(ctx, job)
       : swapDiscardingWrites(ctx, job, entries));
     logDamage(ctx, facts);

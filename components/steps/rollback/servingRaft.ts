@@ -15,8 +15,8 @@ export const NOT_SERVING = "Raft does not serve, and no other node has a write t
 export async function servingRaft(ctx: StepContext): Promise<Membership | Refusal | undefined> {
   const { statefulSet, status0 } = await readServerState(ctx);
   const pods = podNames(statefulSet);
-  const mayGoOn = ctx.input.way !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());
-  if (status0?.storageType === "file" && ctx.input.way !== "one-node") return undefined;
+  const mayGoOn = ctx.input.rollbackMode !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());
+  if (status0?.storageType === "file" && ctx.input.rollbackMode !== "one-node") return undefined;
   const isDown = mayGoOn && (status0?.sealed !== false || pods.length === 0);
   const hasLeader = !isDown && (await leaderAfterElection(ctx, pods)) !== undefined;
   const raft = hasLeader ? await membershipOrRefusal(ctx) : undefined;

@@ -23,7 +23,7 @@ export async function moveClientsToLeader(ctx: StepContext): Promise<PodIdentiti
   if (ctx.input.standbyReads !== true && standbyReadsSetting(await serverConfig(ctx)) === "not-set")
     return {};
   // Somebody with another copy of the key may have taken over since the last unseal.
-  if (!ctx.input.path.startsEmpty) await assertProven(ctx, useKeyHolders(ctx.input));
+  if (!ctx.input.method.startsEmpty) await assertProven(ctx, useKeyHolders(ctx.input));
   const [leader, before] = await Promise.all([requireLeader(ctx), podUids(ctx)]);
   await rollingRestart(ctx, (now) =>
     [...now].flatMap(([pod, identity]) => (pod !== leader && before.get(pod) === identity ? pod : [])),

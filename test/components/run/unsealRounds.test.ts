@@ -4,7 +4,7 @@ import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { planSteps } from "../../../components/run/plan";
 import { plannedRounds, remainingRounds, type RoundSettings } from "../../../components/run/unsealRounds";
 
-const THREE: RoundSettings = { release: "bao", replicas: 3, path: MIGRATION_METHODS.migrate };
+const THREE: RoundSettings = { release: "bao", replicas: 3, method: MIGRATION_METHODS.migrate };
 const UNTIL_VERIFY = ["trial.1", "trial.2", "unseal-0.0", "follower-1.1", "follower-2.2"];
 
 function done(step: string, observed: object = {}): JournalEntry {
@@ -30,7 +30,7 @@ describe("the rounds of the key holders", () => {
   });
 
   it("include a restart of each node if the method has no trial migration, and are still six", () => {
-    assert.deepEqual(ids({ path: MIGRATION_METHODS.none, hasSnapshotDrill: true }), [
+    assert.deepEqual(ids({ method: MIGRATION_METHODS.none, hasSnapshotDrill: true }), [
       ...["follower-1.1", "follower-2.2"],
       ...["restart-nodes.0", "restart-nodes.1", "restart-nodes.2", "snapshot-drill.1"],
     ]);
@@ -39,7 +39,7 @@ describe("the rounds of the key holders", () => {
   it("each have their own words, and name a step of the plan in its stage", () => {
     for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
-        const rounds = plannedRounds({ ...THREE, path, replicas, hasSnapshotDrill: true }, []);
+        const rounds = plannedRounds({ ...THREE, method: path, replicas, hasSnapshotDrill: true }, []);
         const stages = new Map(planSteps(replicas, path).map(({ id, stage }) => [id, stage]));
         assert.equal(new Set(rounds.map(({ purpose }) => purpose)).size, rounds.length);
         for (const { step, stage } of rounds) assert.equal(stages.get(step), stage, step);
@@ -70,6 +70,6 @@ describe("the rounds of the key holders", () => {
     ];
     for (const journal of [one, grown])
       assert.deepEqual(ids({}, journal), ["follower-1.1", "follower-2.2", "restart-nodes.0"]);
-    assert.equal(ids({ path: MIGRATION_METHODS.none }, grown).length, 5);
+    assert.equal(ids({ method: MIGRATION_METHODS.none }, grown).length, 5);
   });
 });

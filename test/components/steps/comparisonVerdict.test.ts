@@ -169,7 +169,7 @@ describe("the comparison with a server that is in use (F23)", () => {
 describe("a strict comparison (F23)", () => {
   for (const [why, input] of [
     ["inventory.strict", { strict: true }],
-    ["a migration method without a verified copy", { path: MIGRATION_METHODS.restore }],
+    ["a migration method without a verified copy", { method: MIGRATION_METHODS.restore }],
   ] as const)
     it(`stops at a single delete with ${why}, but not at a policy that has the same text`, async () => {
       const { content, compare } = await migrated();

@@ -54,7 +54,7 @@ describe("a step of a second run", () => {
     const env = {
       PATH: process.env["PATH"],
       KUBECONFIG: join(folder, "config"),
-      [STEP_INPUT]: JSON.stringify({ ...new StepFixture("stop").context.input, path: "migrate" }),
+      [STEP_INPUT]: JSON.stringify({ ...new StepFixture("stop").context.input, method: undefined }),
     };
     const run = spawn("sh", ["-c", script], { cwd: PROJECT_ROOT, env, detached: true });
     const ended = once(run, "close");

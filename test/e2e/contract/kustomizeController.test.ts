@@ -201,7 +201,7 @@ interface Release extends KubeObject {
         podTimeoutSeconds: BOUND,
         copyTimeoutSeconds: BOUND,
         volatile: [],
-        path: MIGRATION_METHODS.migrate,
+        method: MIGRATION_METHODS.migrate,
       },
       kube,
       journal: new Journal(kube, NS, "tester"),

@@ -81,7 +81,7 @@ describe("hostile config values", () => {
           // An environment variable cannot hold NUL, and a line break could end a line of a log.
           assert.doesNotMatch(environment, /[\u0000-\u001f]/);
           const read = readStepInput({ [STEP_INPUT]: environment });
-          const defaults = { path: MIGRATION_METHODS.migrate, unseal: "secret", unsealTimeoutSeconds: 3600 };
+          const defaults = { method: MIGRATION_METHODS.migrate, unseal: "secret", unsealTimeoutSeconds: 3600 };
           assert.deepEqual(read, { ...input, ...defaults });
         }
       }),

@@ -68,7 +68,7 @@ describe("a key that was changed after its proof (hazard F26)", () => {
       await fixture.done(step, { store: "store", fingerprint: keyFingerprint(other, "store"), nodeId: "a" });
       const { context } = fixture;
       await assert.rejects(
-        runPhases(follower, { ...context, input: { ...context.input, path: MIGRATION_METHODS[method] } }),
+        runPhases(follower, { ...context, input: { ...context.input, method: MIGRATION_METHODS[method] } }),
         prints(/\[F26\]\n[^]*If the store was rekeyed since then, .*\n.*then unseal it:\n.* --replicas=2$/),
       );
       assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));

@@ -95,7 +95,7 @@ describe("tokens and leases after the move (F23)", () => {
 
   it("may run out after the inventory of a new store: those of its Jobs, or of a snapshot", async () => {
     const { context } = await after({ tokens: 20, leases: 1 }, ["own"], "reseeded");
-    const input = { ...context.input, path: MIGRATION_METHODS.reseed };
+    const input = { ...context.input, method: MIGRATION_METHODS.reseed };
     assert.equal((await runPhases(compareStep("compare-verify"), { ...context, input })).result, "done");
   });
 });

@@ -35,7 +35,7 @@ describe("step ending", () => {
   ] as const)
     it(`says where a reseed has left the old ${storage} storage`, async () => {
       const fixture = await landed();
-      Object.assign(fixture.context.input, { path: MIGRATION_METHODS.reseed });
+      Object.assign(fixture.context.input, { method: MIGRATION_METHODS.reseed });
       await fixture.context.journal.append({ step: "set-aside", beat: "act", observed: { storage } });
       await fixture.run(ending);
       assert.match(fixture.said.join("\n"), place);

@@ -20,7 +20,7 @@ async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   return jobsEnd(noServer(fixture), exitCode, facts);
 }
 
-const swap = (fixture: StepFixture) => runPhases(rollbackSwap, fixture.with({ way: "keep-writes" }));
+const swap = (fixture: StepFixture) => runPhases(rollbackSwap, fixture.with({ rollbackMode: "keep-writes" }));
 
 describe("step rollback-swap where the writes are kept (hazard F67)", () => {
   it("has its Job carry them back", async () => {
@@ -58,7 +58,7 @@ describe("step rollback-swap where the writes are kept (hazard F67)", () => {
 
   it("ends the outage on Raft if a new trial is due and there is no token (F27)", async () => {
     const { context } = await stopped(26, { problem: "tables-changed" });
-    const run = runPhases(rollbackSwap, asColleague(context, { way: "keep-writes" }));
+    const run = runPhases(rollbackSwap, asColleague(context, { rollbackMode: "keep-writes" }));
     await refuses(run, "F27", /only be copied back with a token.*serves from Raft again.*Log in/s);
   });
 
@@ -93,7 +93,7 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
     );
     ends.log = () => `${[1, 2, 3].map((start) => `@start ${start}\n@open ${start}\n`).join("")}@result 0 {}`;
     const bao = (pod: string) => (pod === "trial" ? copy() : fixture.context.bao(pod));
-    const run = () => runPhases(rollbackSwap, { ...fixture.with({ way: "keep-writes" }), bao });
+    const run = () => runPhases(rollbackSwap, { ...fixture.with({ rollbackMode: "keep-writes" }), bao });
     return { fixture, jobs, run, names: () => jobs.map(({ metadata }) => metadata?.name) };
   }
 

@@ -7,7 +7,7 @@ describe("the last look before a rollback that keeps the writes stops the server
     const { fixture } = new VotersFixture("openbao-0");
     await fixture.done("rollback-one-voter", { voters: 1 });
     await assert.rejects(
-      assertReadyToKeepWrites(fixture.with({ way: "keep-writes" })),
+      assertReadyToKeepWrites(fixture.with({ rollbackMode: "keep-writes" })),
       /not the only voter.*Nothing was stopped/,
     );
   });

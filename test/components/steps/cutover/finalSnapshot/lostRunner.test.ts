@@ -120,7 +120,7 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
 
   const first = () => empty.done("snapshot", { file: empty.file, sha256: empty.digest });
   const run = (other: Partial<StepContext> = {}) => {
-    const input = { ...empty.context.input, path: MIGRATION_METHODS["restore-file"] } as StepContext["input"];
+    const input = { ...empty.context.input, method: MIGRATION_METHODS["restore-file"] } as StepContext["input"];
     return runPhases(restore, { ...empty.context, ...other, input });
   };
   const sent = () =>

@@ -53,7 +53,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     server.stream = (_method: string, _path: string, { sink }: OpenBaoStream) =>
       new Promise((resolve) => sink!.end(packed(snapshotParts()), () => resolve(200)));
     const snapshot = { file: join(folder, "source.snap"), from: "source", maxAgeHours: 24 };
-    const input = { ...fixture.context.input, step: step.id, path: MIGRATION_METHODS.restore, snapshot };
+    const input = { ...fixture.context.input, step: step.id, method: MIGRATION_METHODS.restore, snapshot };
     return runPhases(step, {
       ...fixture.context,
       input: input as StepContext["input"],
@@ -95,7 +95,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     const { input } = fixture.context;
     const restored: StepContext = {
       ...fixture.context,
-      input: { ...input, path: MIGRATION_METHODS.restore },
+      input: { ...input, method: MIGRATION_METHODS.restore },
     };
     await provenKey({ ...restored, keys: () => Promise.resolve(concealedKeys(KEYS)) });
     await assert.rejects(provenKey(restored), /\[F26\]$/);

@@ -64,7 +64,7 @@ describe("the last looks before the stop", () => {
     const reseed = { jobs: [], discard: contentOf(before!).map(({ name }) => name) };
     const fixture = {
       ...context,
-      input: { ...context.input, step: "stop", path: MIGRATION_METHODS.reseed, reseed },
+      input: { ...context.input, step: "stop", method: MIGRATION_METHODS.reseed, reseed },
     };
     const earlier = new Journal(context.kube, "openbao", "an earlier run");
     for (const step of ["inventory-cutover", "reseed-check"])
