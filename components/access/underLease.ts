@@ -11,6 +11,7 @@ import { isUnsealPath } from "../openbao/openBaoStatus";
 import { sharedWhileRunning } from "../run/sharedWhileRunning";
 import { type StepContext, Refused } from "../run/step";
 import { markChecked, withoutLeaseCheck } from "./uncheckedWriter";
+import type { InputField } from "../run/stepInput";
 
 type Check = OwnedLease["assertHeld"];
 
@@ -18,7 +19,10 @@ type Check = OwnedLease["assertHeld"];
 const QUESTIONS = /\/(?:sys\/capabilities-self|(?:decrypt|datakey\/wrapped)\/[^/]+)$/;
 
 /** Returns a context whose clients call `lease.assertHeld` before each write, in place of any earlier such check. */
-export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): StepContext {
+export function underLease<Reads extends InputField = never>(
+  ctx: StepContext<Reads>,
+  lease: OwnedLease = ctx.lease,
+): StepContext<Reads> {
   const check = sharedWhileRunning(() => lease.assertHeld());
   // Clients wait while a server is unsealed, so the pause is not read again before each key share. The step still watches
   // it, and a hook or auto-unseal would unseal the server regardless of it.
@@ -38,10 +42,10 @@ export function underLease(ctx: StepContext, lease: OwnedLease = ctx.lease): Ste
  * Runs `work` until `signal` is aborted. From then on its writes are refused, and it is no longer waited for.
  * @throws the signal's reason, once every patch that was under way has its answer, so that the caller can undo it
  */
-export async function untilAborted<T>(
-  ctx: StepContext,
+export async function untilAborted<T, Reads extends InputField = never>(
+  ctx: StepContext<Reads>,
   signal: AbortSignal,
-  work: (ctx: StepContext) => Promise<T>,
+  work: (ctx: StepContext<Reads>) => Promise<T>,
 ): Promise<T> {
   signal.throwIfAborted();
   const { holder, value } = ctx.lease;

@@ -1,10 +1,10 @@
 import type { GitValues } from "../release/landing";
-import type { StepContext } from "../run/step";
+import type { StepInput } from "../run/stepInput";
 import { hasRemote, readCommittedValues, valuesAt } from "./committedValues";
 import { landFiles } from "./landPlan";
 
 /** Returns the reader for the Helm values in the configured checkout, or undefined if there is no checkout. */
-export function gitValuesOf(input: StepContext["input"]): GitValues | undefined {
+export function gitValuesOf(input: StepInput<"git">): GitValues | undefined {
   const { git, release, namespace } = input;
   if (git === undefined) return undefined;
   const files = { ...git, ...landFiles(git, input), release, namespace };

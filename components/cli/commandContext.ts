@@ -7,12 +7,12 @@ import { remedyOf, type RemedyPart } from "../config/remedy";
 import { contextOf, located, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts, type StatusFacts } from "../gate/read/readStatusFacts";
 import { hasExpired } from "../gate/waivers";
-import { stepInput } from "../run/inputFromConfig";
-import type { StepContext } from "../run/step";
+import type { ContextOf, StepContext } from "../run/step";
 import { formatShareCount, isFurtherShare } from "../run/stepEvents";
-import { readStepInput, STEP_INPUT, successorInput } from "../run/stepInput";
+import { buildInput, parseInput } from "../run/stepInput";
 import { messageText } from "../run/stepOutput";
 import type { StepRecord } from "../run/stepRecord";
+import { inputOfStep } from "../steps/inputOfStep";
 import { loadStep } from "../steps/loadStep";
 import { exitCodeOf, runWithNext, withContexts } from "../steps/runStep";
 import { screenLines } from "./stage/progress";
@@ -22,12 +22,24 @@ import { expectationOf, proveStackTarget } from "./stackTarget";
 /** The step id under which a command's snapshot appears in the journal. */
 export const SNAPSHOT_STEP = "snapshot-command";
 
+/** The fields of a step's input that the commands read, besides the common ones. */
+export const COMMAND_READS = [
+  "volatile",
+  "accepted",
+  "strict",
+  "namesFile",
+  "trial",
+  "nextPodWaived",
+  "nextStartWaived",
+] as const;
+export type LeaseContext = ContextOf<typeof COMMAND_READS>;
+
 export interface CommandContext {
   readonly config: MigrationConfig;
   readonly log: StepContext["log"];
   /** Reads what the diagnosis needs. It uses neither a token nor the Lease. */
   readFacts(): Promise<StatusFacts>;
-  withLease<T>(work: (ctx: StepContext) => Promise<T>): Promise<T>;
+  readonly withLease: <T>(work: (ctx: LeaseContext) => Promise<T>) => Promise<T>;
 }
 
 interface StepRunner {
@@ -61,10 +73,8 @@ export function runOnCluster(
     const config = await located(configured, access);
     const place = { stack, context: contextOf(config, access), namespace: config.namespace };
     const log = screenLog(place, print);
-    // Apart from the waivers, the input of the snapshot has all that the other commands need.
     const waivers = config.waivers.filter((waiver) => !hasExpired(waiver, new Date().toISOString()));
-    const written = { ...stepInput(SNAPSHOT_STEP, config, "verify"), ...successorInput({ waivers }) };
-    const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
+    const input = parseInput(buildInput(step, COMMAND_READS, { ...config, waivers }));
     print(`${title} ${clean(place.context)} / ${config.namespace} / ${config.release}`);
     try {
       const target = await proveStackTarget(kube, await expectationOf(stack, config));
@@ -72,14 +82,13 @@ export function runOnCluster(
         config,
         log,
         readFacts: async () => (await readStatusFacts(config, access, isDeadLocalProcess)).facts,
-        runStep({ id, script, stage }) {
+        runStep(record) {
           // With withNext, a step does not repeat the notice that OpenBao is down.
-          const ofStep = { ...stepInput(id, config, stage), withNext: true };
-          const own = readStepInput({ [STEP_INPUT]: JSON.stringify(ofStep) });
+          const own = parseInput({ ...inputOfStep(record, config), withNext: true });
           return withContexts(target, own, runIdentity(process.pid), place, (stepContext) =>
             runWithNext(
-              loadStep(script),
-              id,
+              loadStep(record.script),
+              record.id,
               (next) => ({ ...stepContext(next), log }),
               () => undefined,
             ),

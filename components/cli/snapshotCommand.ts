@@ -11,6 +11,7 @@ import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
 import { UNSEAL_KEYS } from "./servers/unsealServers";
 import { stackConfig, stackName } from "./stackFile";
 import { parseArguments, printError, type Command } from "./terminal";
+import type { ComparisonFields } from "../run/stepInput";
 
 const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
   (with the installed package: npx openbao-raft-migration snapshot STACK FILE)
@@ -62,10 +63,13 @@ export const snapshotCommand: Command = {
 export type SnapshotRequest = Facts<typeof SNAPSHOT_STEP> & { readonly file: string };
 
 /** Saves a snapshot, verifies it, and records it in the journal. */
-export async function saveAndRecordSnapshot(ctx: StepContext, request: SnapshotRequest): Promise<void> {
+export async function saveAndRecordSnapshot(
+  ctx: StepContext<ComparisonFields | "trial">,
+  request: SnapshotRequest,
+): Promise<void> {
   const { file, image } = request;
   const saved = await saveVerifiedSnapshot(
-    { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, file } },
+    { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, snapshotFile: file } },
     image,
   );
   const observed: Facts<"snapshot-command"> = { ...request, ...saved };

@@ -51,73 +51,73 @@ export interface Delivery extends DeliveryFacts {
    * Returns the reason why the chart could not be applied now, or undefined if no reason is known. Changes
    * nothing.
    */
-  obstacle(ctx: StepContext): Promise<Obstacle | undefined>;
+  readonly obstacle: (ctx: StepContext) => Promise<Obstacle | undefined>;
   /**
    * Tests that the chart can be applied. It is called before the pause, while the server is still running.
    * @throws Refused if the chart could not be applied (F54)
    */
-  prove(ctx: StepContext): Promise<void>;
+  readonly prove: (ctx: StepContext) => Promise<void>;
   /** Pauses the release, annotates it as paused by this program, and records its original Helm values. */
-  pause(ctx: StepContext, release: Release): Promise<void>;
+  readonly pause: (ctx: StepContext, release: Release) => Promise<void>;
   /**
    * Ends the pause, and restores the release and the object that applies it to their settings from before the
    * pause.
    * @throws Refused if somebody changed the release during the pause (F53), or if Git would undo the
    * migration (F69)
    */
-  resume(ctx: StepContext, release: Release, before: PauseRecord): Promise<void>;
+  readonly resume: (ctx: StepContext<"git">, release: Release, before: PauseRecord) => Promise<void>;
   /** Returns the API paths of the tool's objects that this program patches, besides those that it pauses. */
-  patchedObjects?(ctx: StepContext, release: Release): Promise<string[]>;
+  readonly patchedObjects?: (ctx: StepContext, release: Release) => Promise<string[]>;
   /** After the pause, makes the tool a field manager of the values that this program has set and Git has, too. */
-  adoptValues?(ctx: StepContext): Promise<void>;
+  readonly adoptValues?: (ctx: StepContext) => Promise<void>;
   /** Returns the patch that the object at `path` still needs before this program gives up its fields, if any. */
   handBackPatch?(name: ReleaseName, path: string, object: KubeObject): { metadata: object } | undefined;
   /** Waits, with a timeout, until no operation on the paused release is in progress. */
-  waitIdle(ctx: StepContext): Promise<Release>;
+  readonly waitIdle: (ctx: StepContext) => Promise<Release>;
   /** Waits, with a timeout, until the resumed release has been applied. */
-  waitSettled(ctx: StepContext): Promise<void>;
+  readonly waitSettled: (ctx: StepContext) => Promise<void>;
   /** Merges changes into the desired Helm values, without applying them. */
-  patchValues(ctx: StepContext, values: Record<string, unknown>): Promise<void>;
+  readonly patchValues: (ctx: StepContext, values: Record<string, unknown>) => Promise<void>;
   /** Resets the desired Helm values to those from before the cutover, without applying them. */
-  restoreValues(ctx: StepContext, release: Release): Promise<void>;
+  readonly restoreValues: (ctx: StepContext, release: Release) => Promise<void>;
   /** Once the old values are applied again, removes what the values for Raft have added, and `apply` has left. */
-  removeRaftObjects(ctx: StepContext): Promise<void>;
+  readonly removeRaftObjects: (ctx: StepContext) => Promise<void>;
   /**
    * Applies the desired Helm values, and waits until `missing` reports that the live objects are complete.
    * @throws Refused if the values cannot be applied (F54)
    */
-  apply(ctx: StepContext, missing: () => Promise<string | undefined>): Promise<void>;
+  readonly apply: (ctx: StepContext, missing: () => Promise<string | undefined>) => Promise<void>;
   /**
    * Restores the pause that somebody has broken, and the desired Helm values, without applying them.
    * @param hasOtherValues true if somebody has replaced the migration's Helm values
    * @returns true if the desired values have to be applied again
    */
-  reclaim(ctx: StepContext, hasOtherValues: boolean): Promise<boolean>;
+  readonly reclaim: (ctx: StepContext, hasOtherValues: boolean) => Promise<boolean>;
   /**
    * Keeps the tool from starting the server while its data is copied. Only a delivery whose tool keeps running
    * during the pause implements this.
    * @throws Refused if something would switch the tool's automatic sync on again (F53)
    */
-  pauseAutoSync?(ctx: StepContext): Promise<void>;
+  readonly pauseAutoSync?: (ctx: StepContext) => Promise<void>;
   /** Undoes `pauseAutoSync`, also that of a run that was killed. */
-  resumeAutoSync?(ctx: StepContext): Promise<void>;
+  readonly resumeAutoSync?: (ctx: StepContext) => Promise<void>;
   /**
    * Keeps the tool from reverting this program's change of a Service. Only a delivery whose tool keeps running
    * during the pause implements this.
    * @param service the API path of the Service
    */
-  pauseSelfHeal?(ctx: StepContext, service: string): Promise<void>;
+  readonly pauseSelfHeal?: (ctx: StepContext, service: string) => Promise<void>;
   /** Undoes `pauseSelfHeal`, also that of a run that was killed. @param object the Service as it is now */
-  resumeSelfHeal?(ctx: StepContext, service: string, object: KubeObject): Promise<void>;
+  readonly resumeSelfHeal?: (ctx: StepContext, service: string, object: KubeObject) => Promise<void>;
   /**
    * Changes Helm values after stage land, when the release is not paused. Does nothing if the change arrives
    * from Git or from the user. The caller waits until `missing` reports that the live objects are complete.
    * @param patch undefined if the desired values already have the change
    */
-  changeValues(
-    ctx: StepContext,
+  readonly changeValues: (
+    ctx: StepContext<"git">,
     release: Release,
     patch: Record<string, unknown> | undefined,
     missing: () => Promise<string | undefined>,
-  ): Promise<void>;
+  ) => Promise<void>;
 }

@@ -32,29 +32,32 @@ export interface Landing {
    * Returns the commit that will be applied next, or undefined if it is not known. If this method is absent,
    * that is the newest commit of the checkout's remote.
    */
-  followedCommit?(ctx: StepContext, release: Release): Promise<FollowedCommit | undefined>;
+  readonly followedCommit?: (ctx: StepContext, release: Release) => Promise<FollowedCommit | undefined>;
   /** Returns the variables that are substituted into the files from Git. */
-  variables?(ctx: StepContext, release: Release): Promise<ClusterVariables>;
+  readonly variables?: (ctx: StepContext<"git">, release: Release) => Promise<ClusterVariables>;
   /** Like `variables`, but tells only whether variables are substituted at all, and reads none of them. */
-  substitution?(ctx: StepContext, release: Release): Promise<Pick<ClusterVariables, "substitutes">>;
+  readonly substitution?: (
+    ctx: StepContext,
+    release: Release,
+  ) => Promise<Pick<ClusterVariables, "substitutes">>;
   /**
    * Returns the reason why the release must stay paused because Git may still have the old Helm values, or
    * undefined if it may be resumed.
    * @param git undefined if the config names no checkout. The step then prints the values with the reason.
    * @throws NotMerged if a merge is all that seems to be missing
    */
-  whyGitIsOutdated(
-    ctx: StepContext,
+  readonly whyGitIsOutdated: (
+    ctx: StepContext<"git">,
     release: Release,
     git: GitValues | undefined,
-  ): Promise<string | undefined>;
+  ) => Promise<string | undefined>;
 
   /** Waits until nothing is applying Git to the resumed release. Returns false if nothing follows Git. */
-  waitForGit?(ctx: StepContext, release: Release): Promise<boolean>;
+  readonly waitForGit?: (ctx: StepContext, release: Release) => Promise<boolean>;
   /** Returns the rules by which the values of the resumed release are compared with those in Git. */
-  comparison(ctx: StepContext, release: Release): Promise<Comparison>;
+  readonly comparison: (ctx: StepContext<"git">, release: Release) => Promise<Comparison>;
   /** Has Git applied once more, and returns what that has changed in the release. */
-  applyGitAgain?(ctx: StepContext, release: Release): Promise<Drift[]>;
+  readonly applyGitAgain?: (ctx: StepContext, release: Release) => Promise<Drift[]>;
   /** Compares the delivery's own history of the release with the newest revision in Helm's record. */
   compareHistory?(
     release: Release,
@@ -69,9 +72,9 @@ export interface OverrideLanding {
   /** Reads the values that this program applies, together with their place. */
   read(kube: KubeReader, name: ReleaseName): Promise<ValuesOverride>;
   /** Like `Landing.whyGitIsOutdated`. */
-  whyGitIsOutdated(ctx: StepContext): Promise<string | undefined>;
+  readonly whyGitIsOutdated: (ctx: StepContext) => Promise<string | undefined>;
   /** Returns the reason why the release must stay paused after a rollback, or undefined if it may be resumed. */
-  whyGitIsNotStandalone(ctx: StepContext): Promise<Obstacle | undefined>;
+  readonly whyGitIsNotStandalone: (ctx: StepContext) => Promise<Obstacle | undefined>;
 }
 
 /** The Helm values that this program applies on top of the user's. Stage land commits exactly these. */

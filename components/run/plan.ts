@@ -1,9 +1,7 @@
 import type { StepRegistry } from "../cluster/stepFacts";
 import type { MigrationConfig, Stage } from "../config/configSchema";
 import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod";
-import { raftTiming } from "../config/raftClusterConfig";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
-import { comparingInput, successorInput, type WrittenInput } from "./stepInput";
 import type { StepRecord, PlanStage } from "./stepRecord";
 import { usesDelivery } from "../config/deliveryConfig";
 
@@ -25,8 +23,6 @@ type RegisteredLine = { [Id in keyof StepRegistry]: Line<Id, StepRegistry[Id]["f
 interface Options extends Pick<StepRecord, "rollbackModes"> {
   /** Makes the step optional. `label` names the condition in the manual. */
   readonly needs?: { readonly label: string; readonly isMet: (config: MigrationConfig) => boolean };
-  /** The values that this step gets in addition to those of its stage. */
-  readonly input?: (config: MigrationConfig) => Partial<WrittenInput>;
   readonly inStop?: InStop;
 }
 
@@ -68,7 +64,6 @@ function onlyIf(label: string, isMet: (config: MigrationConfig) => boolean): Opt
 
 // Conditions that several steps share.
 const IF_EXTERNAL = onlyIf("delivery external", (config) => usesDelivery("external", config));
-const ASKS: Options = { ...IF_EXTERNAL, input: valuesFileInput };
 const IF_KEYS_IN_GIT = onlyIf("git.keySecret", ({ git }) => git?.keySecret !== undefined);
 const IF_HARDEN = onlyIf("harden", ({ harden }) => harden !== undefined);
 const IF_NEW_UNSEAL = onlyIf(
@@ -76,58 +71,22 @@ const IF_NEW_UNSEAL = onlyIf(
   ({ harden }) => (harden?.seal ?? harden?.shares) !== undefined,
 );
 
-function valuesFileInput({ valuesFile }: MigrationConfig): Partial<WrittenInput> {
-  return valuesFile === undefined ? {} : { valuesFile };
-}
-
-function standbyReadsInput({ standbyReads }: MigrationConfig): Partial<WrittenInput> {
-  return standbyReads ? { standbyReads } : {};
-}
-
-function cacheInput({ keepCache }: MigrationConfig): Partial<WrittenInput> {
-  return keepCache ? { keepCache } : {};
-}
-
-function raftConfigInput(config: MigrationConfig): Partial<WrittenInput> {
-  return { ...raftTiming(config.performanceMultiplier), ...standbyReadsInput(config), ...cacheInput(config) };
-}
-
-function stopInput(config: MigrationConfig): Partial<WrittenInput> {
-  return {
-    ...raftTiming(config.performanceMultiplier),
-    ...successorInput(config),
-    ...standbyReadsInput(config),
-    ...cacheInput(config),
-    ...(usesDelivery("external", config) && valuesFileInput(config)),
-  };
-}
-
-/**
- * Returns the extra input of step rollback-stop. After a migration from file storage, that step's process continues with
- * the following steps until OpenBao is available again, because a new process would have to log in to Kubernetes. If the
- * rollback keeps the writes, it may also repeat the test of the rollback on a copy of the data.
- */
-function rollbackStopInput(config: MigrationConfig): Partial<WrittenInput> {
-  if (config.rollback === "keep-writes") return { withNext: true, ...comparingInput(config.inventory) };
-  return migrationMethod(config).fromFileStorage ? { withNext: true } : {};
-}
-
 /** All steps in their order. A new step needs a line here and a file below components/steps. */
 // prettier-ignore
 const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   // step                  script               touches  paths     guards against
   network: [
     ["talos-firewall",       "talosFirewall",     "",     EVERY,    "H4 F44",
-      { ...onlyIf("talos.nodes", ({ talos }) => (talos?.nodes.length ?? 0) > 0), input: ({ talos }) => ({ talos }) }],
+      onlyIf("talos.nodes", ({ talos }) => (talos?.nodes.length ?? 0) > 0)],
     ["network-probe",        "networkProbe",      "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42"],
   ],
   backup: [
     ["inventory-backup",     "backupInventory",   "keys", SOURCE,   "H2 I48"],
     ["file-copy",            "fileCopy",          "",     FILES,    "I17 I18 F17 F19 F20 F33"],
     ["key-proof",            "keyProof",          "keys", FILES,    "F24 F26 F33 I18"],
-    ["trial",                "trial",             "keys", FILES,    "F23 F119 I11 I18", { input: raftConfigInput }],
+    ["trial",                "trial",             "keys", FILES,    "F23 F119 I11 I18"],
     ["backup-file",          "backupFile",        "",     FILES,    "F38 F65 I18",
-      { ...onlyIf("backup.file", ({ backup }) => backup?.file !== undefined), input: ({ backup }) => ({ file: backup?.file }) }],
+      onlyIf("backup.file", ({ backup }) => backup?.file !== undefined)],
     ["snapshot",             "snapshot",          "keys", SNAPSHOT, "I23 I24 F28 F29 F30 F65"],
     ["reseed-check-backup",  "reseedCheck",       "",     RESEED,   "I48"],
   ],
@@ -136,13 +95,13 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["inventory-cutover",    "cutoverInventory",  "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
     ["key-proof-cutover",    "keyProof",          "keys", FILES,    "F24 F26 F33", REPEATED],
-    ["trial-cutover",        "trial",             "keys", FILES,    "F23 F119 I11 I18", { ...REPEATED, input: raftConfigInput }],
+    ["trial-cutover",        "trial",             "keys", FILES,    "F23 F119 I11 I18", REPEATED],
     ["reseed-check",         "reseedCheck",       "",     RESEED,   "I48", REPEATED],
-    ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", ASKS],
+    ["ask-raft-values",      "askRaftValues",     "",     FILES,    "F40 F53 F56 H5", IF_EXTERNAL],
     // Step stop has two lines, because only on file storage does it check that the key was tested, and apply
     // the Helm values.
-    ["stop",                 "stop",              "keys", FILES,    "F22 F23 F24 F40 F54 H5", { input: stopInput }],
-    ["stop",                 "stop",              "keys", EMPTY,    "F22 F23", { input: stopInput }],
+    ["stop",                 "stop",              "keys", FILES,    "F22 F23 F24 F40 F54 H5"],
+    ["stop",                 "stop",              "keys", EMPTY,    "F22 F23"],
     ["carry",                "carry",             "keys", FILES,    "I14 I15 F16 F17 F18 F19 F20 F33", OUTAGE],
     ["final-snapshot",       "finalSnapshot",     "keys", FINAL,    "F17 F23 F28 F29 F65"],
     ["set-aside",            "setAside",          "keys", EMPTY,    "F19 F22 F26 F68"],
@@ -150,8 +109,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["roll",                 "roll",              "",     STOPPED,  "I2 I4 F56", OUTAGE],
     ["restore",              "restore",           "keys", RESTORED, "H1 H3 I19 I21 F15 F26 F28 F29 F57 F68"],
     ["init",                 "init",              "keys", RESEED,   "I2 I29 F11 F13 F15 F25 F26 F51 F57"],
-    ["git-keys",             "gitKeys",           "keys", RESEED,   "H6 I49 F26 F69",
-      { ...IF_KEYS_IN_GIT, input: ({ git }) => ({ git }) }],
+    ["git-keys",             "gitKeys",           "keys", RESEED,   "H6 I49 F26 F69", IF_KEYS_IN_GIT],
     ["unseal-0",             "unseal",            "keys", STOPPED,  "I2 I3 I15 F24", OUTAGE],
     ["fence-file-storage",   "fenceFileStorage",  "",     STOPPED,  "I1 F68"],
     ["restore-issuer",       "restoreIssuer",     "keys", FILES,    "F120"],
@@ -162,30 +120,27 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   ],
   replicas: [
     ["service-values",       "applyServiceValues", "",    EVERY,    "H2 F54"],
-    ["ask-replicas",         "askReplicas",       "keys", EVERY,    "F26 F53 H5 I33 I35", ASKS],
+    ["ask-replicas",         "askReplicas",       "keys", EVERY,    "F26 F53 H5 I33 I35", IF_EXTERNAL],
     ["follower-N",           "follower",          "keys", EVERY,    "I5 I27 I28 I31 I33 F42 F51 F52"],
     ["apply-replicas",       "applyReplicas",     "keys", EVERY,    "I35 I36 I37"],
   ],
   verify: [
     ["compare-verify",       "compareVerify",     "keys", EVERY,    "F23"],
-    ["failover-drill",       "failoverDrill",     "keys", EVERY,    "I28 F70", { input: standbyReadsInput }],
+    ["failover-drill",       "failoverDrill",     "keys", EVERY,    "I28 F70"],
     ["restart-nodes",        "restartNodes",      "keys", EVERY,    "F23 F70 I50"],
     ["compare-restarted",    "compareRestarted",  "keys", EVERY,    "F23"],
     ["external-secrets",     "externalSecrets",   "",     EVERY,    "I7 I9",
-      { ...onlyIf("externalSecrets", ({ externalSecrets }) => externalSecrets.length > 0),
-        input: ({ externalSecrets }) => ({ externalSecrets }) }],
+      onlyIf("externalSecrets", ({ externalSecrets }) => externalSecrets.length > 0)],
     ["services",             "services",          "keys", EVERY,    "I9 I34 F34 F35 F36"],
     ["snapshot-drill",       "snapshotDrill",     "keys", EVERY,    "F28 F29 F65 I23",
-      { ...onlyIf("backup.snapshotFile", ({ backup }) => backup?.snapshotFile !== undefined),
-        input: ({ backup }) => ({ file: backup?.snapshotFile }) }],
+      onlyIf("backup.snapshotFile", ({ backup }) => backup?.snapshotFile !== undefined)],
   ],
   land: [
     ["git-keys-land",        "gitKeys",           "keys", EVERY,    "H6 I49 F69", IF_KEYS_IN_GIT],
     ["land-git",             "landGit",           "",     EVERY,    "F69"],
     ["resume",               "resume",            "keys", EVERY,    "I39 F53 F69"],
     ["zero-drift",           "zeroDrift",         "",     EVERY,    "I39 I1 F53 F69"],
-    ["hand-back",            "handBack",          "",     EVERY,    "I39",
-      { input: ({ externalSecrets }) => ({ externalSecrets }) }],
+    ["hand-back",            "handBack",          "",     EVERY,    "I39"],
     ["ending",               "ending",            "keys", EVERY,    "F38 I12"],
   ],
   harden: [
@@ -211,12 +166,11 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["rollback-trial",       "rollbackTrial",     "keys", FILES,    "F23 F33 F67", { rollbackModes: ["keep-writes"] }],
     ["rollback-one-voter",   "rollbackOneVoter",  "keys", EVERY,    "F27 F67 F70", { rollbackModes: WRITE_KEEPING_MODES }],
     // In rollback mode one-node, this step records the end of the rollback in the journal.
-    ["rollback-one-node",    "rollbackOneNode",   "keys", EVERY,    "I33 I35 F54",
-      { rollbackModes: ["one-node"], input: (config) => (usesDelivery("external", config) ? valuesFileInput(config) : {}) }],
+    ["rollback-one-node",    "rollbackOneNode",   "keys", EVERY,    "I33 I35 F54", { rollbackModes: ["one-node"] }],
     ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
     ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_FILES],
-    ["rollback-stop",        "rollbackStop",      "keys", EVERY,    "I1 F22 F24", { ...TO_FILES, input: rollbackStopInput }],
+    ["rollback-stop",        "rollbackStop",      "keys", EVERY,    "I1 F22 F24", TO_FILES],
     ["rollback-swap",        "rollbackSwap",      "keys", EVERY,    "F17 F22 F33 F68 I18", { ...TO_FILES, ...OUTAGE }],
     // This step must run before the old server starts, because that server's postStart hook reads the key
     // Secret.
@@ -287,12 +241,6 @@ export function stepsForConfig(config: MigrationConfig): StepRecord[] {
   return expanded.filter(({ options }) => !isOmitted(options)).map(({ record }) => record);
 }
 
-/** Returns the values that a step's line in the table of all steps adds to its input. */
-export function inputFromPlan(id: string, config: MigrationConfig): Partial<WrittenInput> {
-  const expanded = expandPlan(config.replicas, migrationMethod(config));
-  return expanded.find(({ record }) => record.id === id)?.options.input?.(config) ?? {};
-}
-
 /** Returns, in order, the steps that step stop repeats if an earlier run did them. */
 export function preStopSteps(method: MigrationMethod): StepName[] {
   return stepsInStop("cutover", method, "repeated");
@@ -303,9 +251,9 @@ export function outageSteps(method: MigrationMethod): StepName[] {
   return method.fromFileStorage ? stepsInStop("cutover", method, "outage") : [];
 }
 
-/** Returns, in order, the steps that the process of step rollback-stop continues with. */
+/** Returns, in order, the steps that the process of step rollback-stop continues with, after a migration from file storage. */
 export function rollbackOutageSteps(method: MigrationMethod): StepName[] {
-  return stepsInStop("rollback", method, "outage");
+  return method.fromFileStorage ? stepsInStop("rollback", method, "outage") : [];
 }
 
 /** Returns true if the step comes after the stop of the server, in the cutover or in a rollback. */

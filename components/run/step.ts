@@ -6,7 +6,7 @@ import type { UnsealKey } from "../openbao/keys/keySecret";
 import type { KubeClient, KubeReader } from "../cluster/kubeClient";
 import type { OwnedLease } from "../cluster/lease";
 import type { OpenBao } from "../openbao/openBaoClient";
-import type { StepInput } from "./stepInput";
+import { narrowInput, type InputField, type StepInput } from "./stepInput";
 import { partsOf, type Remedy, type RemedyPart } from "../config/remedy";
 import { pulumi as pulumiCommand, docsPath } from "../config/commands";
 import { PROGRESS, type MessageKind } from "./stepEvents";
@@ -35,37 +35,53 @@ export type Obstacle = Pick<Refusal, "why" | "remedy">;
 /**
  * A step that is done once: it observes, then skips, refuses or acts, and verifies what it did.
  * @typeParam S its id in `StepRegistry`, where the step's file declares the fields that it may write into the journal
+ * @typeParam Reads the type of its `reads`
  * @typeParam Result what `act` returns and `verify` gets
+ *
+ * Without type arguments, this is the type of any step. The phases are properties and not methods, because the compiler
+ * would let a method ask for more of the input than the step declares.
  */
-export interface Step<S extends string = string, Result = object | void> {
+export interface Step<
+  S extends string = string,
+  Reads extends readonly InputField[] = string extends S ? readonly InputField[] : readonly [],
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any
+  Result = string extends S ? any : object | void,
+> {
   /**
    * The step's name in its file. The journal uses the id from the plan instead, because one file can serve
    * several steps, such as follower-1 and follower-2.
    */
   readonly id: string;
   /**
+   * The fields of its input that the step and its helpers read, besides the common ones (run/stepInput.ts). The step
+   * gets no others, and runs again if one of them changes.
+   */
+  readonly reads: Reads;
+  /**
    * True if the release must stay suspended from before `act` until the end of `verify`. While the step runs,
    * it then watches that nobody resumes the release (F53).
    * @default false
    */
   readonly needsPause?: boolean;
-  observe(ctx: StepContext): Promise<Observation<S>>;
+  readonly observe: (ctx: ContextOf<Reads>) => Promise<Observation<S>>;
   /**
    * Makes the step's change. The context's clients check the Lease themselves. Call `ctx.lease.assertHeld()` only before
    * another program, such as Helm or Git, changes something.
    */
-  act(ctx: StepContext): Promise<Result>;
+  readonly act: (ctx: ContextOf<Reads>) => Promise<Result>;
   /**
    * Waits, with a timeout, for the desired state, and returns the facts that prove it.
    * @throws Error if that state is not reached
    */
-  verify(ctx: StepContext, result: Result): Promise<Facts<S>>;
+  readonly verify: (ctx: ContextOf<Reads>, result: Result) => Promise<Facts<S>>;
   /** Undoes what must not stay after any of the three phases has thrown. It may add to the error's remedy, and never throws. */
-  recover?(ctx: StepContext, error: Error): Promise<void>;
+  readonly recover?: (ctx: ContextOf<Reads>, error: Error) => Promise<void>;
+  /** Returns the steps of the plan that `act` may run again, so that the process is given their input. */
+  repeats?(method: MigrationMethod): readonly Step[];
   /**
    * Returns the steps that this step's process also runs if its input has `withNext`. This shortens the
-   * outage, because starting a new process takes most of a second. They get this step's input. Pulumi still
-   * starts their own processes afterwards, which find the work done.
+   * outage, because starting a new process takes most of a second. Pulumi still starts their
+   * own processes afterwards, which find the work done.
    */
   next?(method: MigrationMethod): readonly Step[];
 }
@@ -78,8 +94,24 @@ export function verifiedByAct<Result>(_ctx: StepContext, result: Result): Promis
   return Promise.resolve(result);
 }
 
-export interface StepContext {
-  readonly input: StepInput;
+/** The context of a step that has declared these `reads`. */
+export type ContextOf<Reads extends readonly InputField[]> = StepContext<Reads[number]>;
+
+/** A context with every field, for code that does not know which step it runs. */
+export type AnyContext = StepContext<InputField>;
+
+/** Returns the context for a step that runs inside another step's process, with its own id and its own input. */
+export function contextOfInner<Reads extends InputField>(
+  ctx: StepContext<NoInfer<Reads>>,
+  { reads }: { readonly reads: readonly Reads[] },
+  id: string,
+): StepContext<Reads> {
+  return { ...ctx, input: narrowInput({ ...ctx.input, step: id }, reads) };
+}
+
+/** @typeParam Reads the fields of the input that are read through this context, besides the common ones */
+export interface StepContext<Reads extends InputField = never> {
+  readonly input: StepInput<Reads>;
   readonly kube: KubeClient;
   readonly journal: Journal;
   readonly lease: OwnedLease;

@@ -1,6 +1,9 @@
+// The fields that a step's input can have, and where the value of each comes from. Every step gets the common fields. It
+// gets a field of `DECLARABLE` only if its `reads` names that field, because Pulumi runs a finished step again whenever
+// its input changes.
 import { z } from "zod";
 import type { MigrationConfig } from "../config/configSchema";
-import { MIGRATION_METHODS, METHOD_NAMES } from "../config/migrationMethod";
+import { MIGRATION_METHODS, METHOD_NAMES, migrationMethod } from "../config/migrationMethod";
 import { reseedSchema, snapshotSchema } from "../config/carryConfig";
 import { DELIVERIES } from "../config/deliveryConfig";
 import { DEFAULT_UNSEAL_TIMEOUT_SECONDS, UNSEALS } from "../config/keyConfig";
@@ -8,6 +11,7 @@ import { hardenSchema } from "../config/hardenConfig";
 import { jobResourcesSchema, trialSchema } from "../config/jobConfig";
 import { planParts } from "./evidence/planDigest";
 import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
+import { raftTiming } from "../config/raftClusterConfig";
 import { WRITE_KEEPING_MODES } from "../config/rollbackMode";
 import { docsPath } from "../config/commands";
 
@@ -15,12 +19,6 @@ import { docsPath } from "../config/commands";
 export const STEP_INPUT = "OPENBAO_MIGRATION_STEP";
 /** The environment variable with the uid of the namespace that the gate has approved. */
 export const STEP_NAMESPACE_UID = "OPENBAO_MIGRATION_NAMESPACE_UID";
-
-/**
- * The environment variable that is "1" if key holders unseal and stage verify has a snapshot drill. Their rounds depend on
- * that. It is not part of the JSON, whose text must stay the same for the stacks of older releases.
- */
-export const SNAPSHOT_DRILL = "OPENBAO_MIGRATION_SNAPSHOT_DRILL";
 
 /**
  * The id of the preflight gate's check that the API server would admit the server's next pod. The steps
@@ -34,188 +32,251 @@ export const NEXT_START_CHECK = "next-pod-starts";
 /** The id of the gate's check that the followers have nodes, which step pause repeats with test pods. */
 export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
 
-const schema = z.strictObject({
-  step: z.string(),
-  context: z.string().optional(),
-  namespace: z.string(),
-  release: z.string(),
-  /** The tool that applies the chart. Absent means Flux. */
-  delivery: z.enum(DELIVERIES).optional(),
-  /**
-   * Set only if the HelmRelease has a different name or namespace than the release, or if its chart wraps
-   * OpenBao's chart.
-   */
-  helmRelease: helmReleaseSchema.optional(),
-  replicas: z.number().int(),
-  keySecret: z.strictObject({
-    name: z.string(),
-    unsealKey: z.union([z.string(), z.array(z.string())]),
-    rootToken: z.string(),
-  }),
-  /** Where the key shares come from if the server has no auto-unseal: the key Secret or the key holders. */
-  unseal: z.enum(UNSEALS).default("secret"),
-  unsealTimeoutSeconds: z.number().default(DEFAULT_UNSEAL_TIMEOUT_SECONDS),
-  /** The path of the file that has the key shares instead of the key Secret. */
-  keyFile: z.string().optional(),
-  tokenFile: z.string().optional(),
-  podTimeoutSeconds: z.number(),
-  copyTimeoutSeconds: z.number(),
-  volatile: z.array(z.string()),
-  /** The container image of the Jobs. Absent means the server's image. */
-  jobImage: z.string().optional(),
-  jobResources: jobResourcesSchema.optional(),
-  trial: trialSchema.optional(),
-  /**
-   * The file into which the names of differing entries are written. Set only for the steps that compare
-   * OpenBao's content.
-   */
-  namesFile: z.string().optional(),
-  accepted: z.array(z.string()).optional(),
-  strict: z.boolean().optional(),
-  /**
-   * The resourceVersion of the key Secret. Set only for the steps that test the key, so that they run again
-   * if the Secret changes.
-   */
-  keySecretVersion: z.string().optional(),
-  /** A digest of the user's network policies. Set only for step network-probe, so that it runs again if they change. */
-  policiesDigest: z.string().optional(),
-  /** The migration method, by its name. */
-  path: z
-    .enum(METHOD_NAMES)
-    .default("migrate")
-    .transform((name) => MIGRATION_METHODS[name]),
-  snapshot: snapshotSchema.optional(),
-  reseed: reseedSchema.optional(),
-  /** The file that the step writes on this machine. Set only for steps backup-file and snapshot-drill. */
-  file: z.string().optional(),
-  /** Accepted from releases up to 1.2.0, and ignored: the steps take `max_entry_size` from the journal. */
-  maxEntryBytes: z.number().int().optional(),
-  /**
-   * Makes the step's process continue with the following steps until OpenBao is available again. Set only for
-   * step stop on file storage, and for step rollback-stop if the rollback keeps the writes.
-   */
-  withNext: z.boolean().optional(),
-  /**
-   * True if the config waives the check that the server's next pod is admitted, because the user knows that
-   * its dry run is wrong. Set only for the steps that prove that pod.
-   */
-  nextPodWaived: z.boolean().optional(),
-  /** The same for the check that the next pod can start. */
-  nextStartWaived: z.boolean().optional(),
-  /** The same for the check that the followers have nodes. Set only for step pause. */
-  followerNodesWaived: z.boolean().optional(),
-  /** The ids of the edits that may be undone. Set only for the steps that lead to an apply of the chart. */
-  discardEdits: z.array(z.string()).optional(),
-  /** The names of the Helm values to set to false. Set only for step service-values. */
-  serviceValues: z.array(z.string()).readonly().optional(),
-  /** The plan that the preflight gate approved. Set only for the steps passed-STAGE. */
-  plan: planParts.optional(),
-  /** The ids of the stage's steps for this config, in order. Set only for the steps passed-STAGE. */
-  stageSteps: z.array(z.string()).optional(),
-  /** The stages for which the gate has accepted a rehearsal's evidence. Set only for the steps passed-STAGE. */
-  rehearsed: z.array(z.string()).readonly().optional(),
-  git: z
-    .strictObject({
-      checkout: z.string(),
-      branch: z.string(),
-      helmRelease: z.string().optional(),
-      values: z.string().optional(),
-      application: z.string().optional(),
-      variables: z.string().optional(),
-      replicasVariable: z.string(),
-      talosPatch: z.string().optional(),
-      networkPolicy: z.string().optional(),
-      replicaFloor: z.string().optional(),
-      keySecret: z.string().optional(),
-      push: z.boolean(),
-    })
-    .optional(),
-  /**
-   * The file into which the Helm values that the user has to keep are written when the migration is made
-   * permanent (stage land). Used only without `git`.
-   */
-  valuesFile: z.string().optional(),
-  /** The Talos nodes and their subnets. Set only for step talos-firewall and for stage land. */
-  talos: z.strictObject({ nodeSubnets: z.array(z.string()), nodes: z.array(z.string()) }).optional(),
-  externalSecrets: z.array(z.strictObject({ namespace: z.string(), name: z.string() })).optional(),
-  tls: tlsSchema.optional(),
-  /**
-   * Raft's `performance_multiplier`. Set only for step stop and for stage land. Absent means OpenBao's
-   * default.
-   */
-  performanceMultiplier: z.number().int().optional(),
-  /** True if the Raft config does not disable reads on standbys. Set only for steps stop and failover-drill. */
-  standbyReads: z.boolean().optional(),
-  /** True if the Raft config does not disable the cache. Set only for step stop and the trial migrations. */
-  keepCache: z.boolean().optional(),
-  /** The name and version of the chart that the preflight gate found. Set only for step zero-drift. */
-  chart: z.string().optional(),
-  /** Set only for a rollback, whose finished steps run again when it changes (`rollbackAttemptTime`). */
-  movedAt: z.string().optional(),
-  /**
-   * The rollback mode. Set only for stage rollback, and absent if the rollback discards the writes made on
-   * Raft. Pulumi's state and the journal store it under this name.
-   */
-  way: z.enum(WRITE_KEEPING_MODES).optional(),
-  /** Names the volume from which the old file storage is removed. Set only for stage cleanup. */
-  cleanup: z.strictObject({ fileData: z.string() }).optional(),
-  /**
-   * The config's `harden` settings. Set only for stage harden, which replaces the unseal key and revokes the
-   * root token.
-   */
-  harden: hardenSchema.optional(),
-});
-
-/** A step's input after parsing, with the defaults filled in. */
-export type StepInput = Omit<StoredInput, "path" | "way"> & {
-  method: StoredInput["path"];
-  rollbackMode?: StoredInput["way"];
-  hasSnapshotDrill?: boolean;
-};
-type StoredInput = z.output<typeof schema>;
-/** The input as the stack stores it. If a value changes, the step runs again. */
-export type WrittenInput = z.input<typeof schema>;
-
-/** Returns the input values of a step that proves a server's next pod. */
-export function successorInput({
-  waivers,
-}: Pick<MigrationConfig, "waivers">): Pick<StepInput, "nextPodWaived" | "nextStartWaived"> {
-  const isWaived = (id: string): boolean => waivers.some(({ check }) => check === id);
-  return {
-    ...(isWaived(NEXT_POD_CHECK) && { nextPodWaived: true }),
-    ...(isWaived(NEXT_START_CHECK) && { nextStartWaived: true }),
-  };
+interface Field<Schema extends z.ZodType = z.ZodType> {
+  readonly schema: Schema;
+  /** Absent if the value is not in the config, but among the `Findings`. */
+  readonly fromConfig?: (config: MigrationConfig) => unknown;
+  /** The name under which stacks store the field, if that differs from its own. */
+  readonly storedAs?: string;
 }
 
-/** Returns the input values of a step that compares the content. */
-export function comparingInput({
-  namesFile,
-  accepted,
-  strict,
-}: MigrationConfig["inventory"]): Pick<StepInput, "namesFile" | "accepted" | "strict"> {
-  return {
-    ...(namesFile !== undefined && { namesFile }),
-    ...(accepted.length > 0 && { accepted }),
-    ...(strict === true && { strict }),
-  };
+function field<Schema extends z.ZodType>(
+  schema: Schema,
+  fromConfig: (config: MigrationConfig) => z.input<Schema>,
+  storedAs?: string,
+): Field<Schema> {
+  return { schema, fromConfig, storedAs };
+}
+
+/** Returns the field that is true if the config waives the check, which the steps then do not repeat either. */
+function waived(id: string): Field<z.ZodOptional<z.ZodBoolean>> {
+  return field(flag, ({ waivers }) => waivers.some(({ check }) => check === id) || undefined);
+}
+
+const flag = z.boolean().optional();
+const text = z.string().optional();
+const texts = z.array(z.string()).readonly().optional();
+
+const keySecretSchema = z.strictObject({
+  name: z.string(),
+  unsealKey: z.union([z.string(), z.array(z.string())]),
+  rootToken: z.string(),
+});
+
+const methodSchema = z
+  .enum(METHOD_NAMES)
+  .default("migrate")
+  .transform((name) => MIGRATION_METHODS[name]);
+
+const gitSchema = z.strictObject({
+  checkout: z.string(),
+  branch: z.string(),
+  helmRelease: z.string().optional(),
+  values: z.string().optional(),
+  application: z.string().optional(),
+  variables: z.string().optional(),
+  replicasVariable: z.string(),
+  talosPatch: z.string().optional(),
+  networkPolicy: z.string().optional(),
+  replicaFloor: z.string().optional(),
+  keySecret: z.string().optional(),
+  push: z.boolean(),
+});
+
+/** The fields that the step runner needs, or the helpers that nearly every step calls. */
+const COMMON = {
+  // Which server is migrated, and into what.
+  context: field(text, (config) => config.context),
+  namespace: field(z.string(), (config) => config.namespace),
+  release: field(z.string(), (config) => config.release),
+  /** Absent means Flux. */
+  delivery: field(z.enum(DELIVERIES).optional(), (config) => config.delivery),
+  helmRelease: field(helmReleaseSchema.optional(), (config) => config.helmRelease),
+  tls: field(tlsSchema.optional(), (config) => config.tls),
+  method: field(methodSchema, (config) => migrationMethod(config).name, "path"),
+  replicas: field(z.number().int(), (config) => config.replicas),
+
+  // Where the key and the token come from.
+  keySecret: field(keySecretSchema, (config) => config.keySecret),
+  keyFile: field(text, (config) => config.keyFile),
+  tokenFile: field(text, (config) => config.tokenFile),
+  unseal: field(z.enum(UNSEALS).default("secret"), (config) => config.unseal),
+  /** True if key holders unseal and stage verify has a snapshot drill, which changes the number of their rounds. */
+  hasSnapshotDrill: field(
+    flag,
+    ({ unseal, backup }) => (unseal === "people" && backup?.snapshotFile !== undefined) || undefined,
+  ),
+
+  // The time limits, and the settings of the Jobs.
+  unsealTimeoutSeconds: field(
+    z.number().default(DEFAULT_UNSEAL_TIMEOUT_SECONDS),
+    (config) => config.unsealTimeoutSeconds,
+  ),
+  podTimeoutSeconds: field(z.number(), (config) => config.podTimeoutSeconds),
+  copyTimeoutSeconds: field(z.number(), (config) => config.copyTimeoutSeconds),
+  jobImage: field(text, (config) => config.jobImage),
+  jobResources: field(jobResourcesSchema.optional(), (config) => config.jobResources),
+};
+
+/** The fields whose values come from the gate or the plan. The stage passes them on. */
+const FINDINGS = {
+  /** The name and version of the chart. */
+  chart: { schema: text },
+  /** The names of the Helm values to set to false, so that the Services route only to ready pods. */
+  serviceValues: { schema: texts },
+  /** The plan that the gate has approved. */
+  plan: { schema: planParts.optional() },
+  /** The ids of the stage's steps for this config, in order. */
+  stageSteps: { schema: texts },
+  /** The stages for which the gate has accepted a rehearsal's evidence. */
+  rehearsed: { schema: texts },
+};
+
+/** The fields that a step gets only if it declares them. docs/config.md explains the config keys. */
+const DECLARABLE = {
+  volatile: field(z.array(z.string()).default([]), ({ inventory }) => inventory.volatile),
+  accepted: field(texts, ({ inventory }) => inventory.accepted),
+  strict: field(flag, ({ inventory }) => inventory.strict),
+  namesFile: field(text, ({ inventory }) => inventory.namesFile),
+  trial: field(trialSchema.optional(), (config) => config.trial),
+  snapshot: field(snapshotSchema.optional(), (config) => config.snapshot),
+  reseed: field(reseedSchema.optional(), (config) => config.reseed),
+  backupFile: field(text, ({ backup }) => backup?.file, "file"),
+  snapshotFile: field(text, ({ backup }) => backup?.snapshotFile, "file"),
+  nextPodWaived: waived(NEXT_POD_CHECK),
+  nextStartWaived: waived(NEXT_START_CHECK),
+  followerNodesWaived: waived(FOLLOWER_NODES_CHECK),
+  discardEdits: field(texts, (config) => config.discardEdits),
+  git: field(gitSchema.optional(), (config) => config.git),
+  valuesFile: field(text, (config) => config.valuesFile),
+  talos: field(
+    z.strictObject({ nodeSubnets: z.array(z.string()), nodes: z.array(z.string()) }).optional(),
+    (config) => config.talos,
+  ),
+  externalSecrets: field(
+    z.array(z.strictObject({ namespace: z.string(), name: z.string() })).optional(),
+    (config) => config.externalSecrets,
+  ),
+  /** Absent means OpenBao's default. */
+  performanceMultiplier: field(
+    z.number().int().optional(),
+    (config) => raftTiming(config.performanceMultiplier).performanceMultiplier,
+  ),
+  standbyReads: field(flag, (config) => config.standbyReads || undefined),
+  keepCache: field(flag, (config) => config.keepCache || undefined),
+  /** Absent if the rollback discards the writes made on Raft. */
+  rollbackMode: field(
+    z.enum(WRITE_KEEPING_MODES).optional(),
+    ({ rollback }) => (typeof rollback === "string" ? rollback : undefined),
+    "way",
+  ),
+  cleanup: field(z.strictObject({ fileData: z.string() }).optional(), (config) => config.cleanup),
+  harden: field(hardenSchema.optional(), (config) => config.harden),
+  ...FINDINGS,
+};
+
+const FIELDS: Readonly<Record<string, Field>> = { ...COMMON, ...DECLARABLE };
+
+const processSchema = z.object({
+  /** The step's id in the plan. */
+  step: z.string(),
+  /** True if the step's process continues with the steps of its `next`. */
+  withNext: flag,
+});
+
+/** No step reads these values. A stage stores one in a step's input, so that the step runs again when it changes. */
+const triggersSchema = z.object({ keySecretVersion: text, policiesDigest: text, movedAt: text });
+
+const storedSchema = z.strictObject({
+  ...processSchema.shape,
+  ...triggersSchema.shape,
+  // Releases up to 1.2.0 have stored this value. The steps now take it from the journal.
+  maxEntryBytes: z.number().optional(),
+  ...Object.fromEntries(Object.entries(FIELDS).map(([name, one]) => [storedName(name), one.schema])),
+});
+
+/** The name of a field that a step may declare in its `reads`. */
+export type InputField = keyof typeof DECLARABLE;
+
+type CommonInput = z.output<typeof processSchema> &
+  z.output<z.ZodObject<{ [Name in keyof typeof COMMON]: (typeof COMMON)[Name]["schema"] }>>;
+
+/** None of these properties is optional, so that an input without the field does not compile where the field is needed. */
+type DeclaredInput = { [Name in InputField]: z.output<(typeof DECLARABLE)[Name]["schema"]> };
+
+/** An input with the common fields, and with the declarable fields `Reads`. */
+export type StepInput<Reads extends InputField = never> = CommonInput & Pick<DeclaredInput, Reads>;
+
+/** The fields that a comparison of the content reads. */
+export type ComparisonFields = "volatile" | "accepted" | "strict" | "namesFile";
+/** The fields that the proof of a server's next pod reads. */
+export type NextPodFields = "nextPodWaived" | "nextStartWaived";
+/** The fields that shape the server config for Raft. */
+export type RaftConfigFields = "performanceMultiplier" | "standbyReads" | "keepCache";
+
+export type Findings = { readonly [Name in keyof typeof FINDINGS]?: DeclaredInput[Name] };
+export type Triggers = z.input<typeof triggersSchema>;
+
+/** An input as the stack stores it. */
+export type StoredInput = Readonly<Record<string, unknown>>;
+
+/** Returns the name under which a field is stored. */
+export function storedName(name: string): string {
+  return FIELDS[name]?.storedAs ?? name;
+}
+
+/**
+ * Builds an input with the common fields and the fields `reads`.
+ * @throws Error if `reads` names a finding that was not passed
+ */
+export function buildInput(
+  step: string,
+  reads: readonly InputField[],
+  config: MigrationConfig,
+  findings: Findings = {},
+): StoredInput {
+  const stored: Record<string, unknown> = { step };
+  for (const [name, { fromConfig }] of Object.entries(FIELDS)) {
+    if (!isGiven(name, reads)) continue;
+    const value = fromConfig === undefined ? findings[name as keyof Findings] : fromConfig(config);
+    if (value !== undefined) stored[storedName(name)] = value;
+    else if (fromConfig === undefined)
+      throw new Error(`step ${step} reads ${name}, but its stage has not passed that finding; this is a bug`);
+  }
+  return stored;
+}
+
+/** Returns the part of an input that a step with these `reads` gets. */
+export function narrowInput<Reads extends InputField>(
+  input: StepInput<Reads>,
+  reads: readonly Reads[],
+): StepInput<Reads> {
+  const given = Object.entries(input).filter(([name]) => isGiven(name, reads));
+  return Object.fromEntries(given) as StepInput<Reads>;
+}
+
+function isGiven(name: string, reads: readonly string[]): boolean {
+  return !Object.hasOwn(DECLARABLE, name) || reads.includes(name);
+}
+
+/** Validates an input of this or an earlier release, fills in the defaults, and translates the stored names. */
+export function parseInput(stored: unknown): StepInput<InputField> {
+  const values: StoredInput = storedSchema.parse(stored);
+  const fields = Object.keys(FIELDS).map((name) => [name, values[storedName(name)]]);
+  const present = fields.filter(([, value]) => value !== undefined);
+  return { ...processSchema.parse(values), ...Object.fromEntries(present) } as StepInput<InputField>;
 }
 
 /**
  * Reads a step's input from the environment.
  * @throws Error if the variable is missing. Its message helps a user who runs a step by hand.
  */
-export function readStepInput(environment: NodeJS.ProcessEnv): StepInput {
-  const text = environment[STEP_INPUT];
-  if (text === undefined) {
+export function readStepInput(environment: NodeJS.ProcessEnv): StepInput<InputField> {
+  const json = environment[STEP_INPUT];
+  if (json === undefined) {
     throw new Error(
       `${STEP_INPUT} is not set; a step reads its input from this environment variable, as JSON (see ${docsPath("steps.md")})`,
     );
   }
-  const { path, way, ...others } = schema.parse(JSON.parse(text));
-  return {
-    ...others,
-    method: path,
-    ...(way !== undefined && { rollbackMode: way }),
-    ...(environment[SNAPSHOT_DRILL] === "1" && { hasSnapshotDrill: true }),
-  };
+  return parseInput(JSON.parse(json));
 }

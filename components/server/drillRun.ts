@@ -48,13 +48,15 @@ export interface DrillOptions<T> {
  * @throws Refused if the snapshot cannot be restored or unsealed
  */
 export async function runDrill<T>(
-  step: StepContext,
+  step: StepContext<"trial">,
   { snapshotFile, leader, includedMounts, image, read }: DrillOptions<T>,
 ): Promise<T> {
   // Once step harden-shares has replaced the stored key, key holders have the key shares, even if the config
   // still names the earlier unseal method.
   const hasKeyHolders = (await step.journal.entries()).some(isEntryOf("harden-shares", "done"));
-  const ctx: StepContext = hasKeyHolders ? { ...step, input: { ...step.input, unseal: "people" } } : step;
+  const ctx: StepContext<"trial"> = hasKeyHolders
+    ? { ...step, input: { ...step.input, unseal: "people" } }
+    : step;
   const method = unsealMethodOf(ctx.input.unseal, await waitForSealStatus(ctx, leader));
   const { source: serverConfig, trial, ...testPod } = await planCopyPod(ctx, method);
   const [emptyConfig, restoredConfig] = drillConfigs(serverConfig, testPod.port);

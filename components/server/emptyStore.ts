@@ -18,6 +18,7 @@ import { remedyOf, type RemedyPart } from "../config/remedy";
 import { withoutLeaseCheck } from "../access/uncheckedWriter";
 import { addRightKey } from "../openbao/keys/keySource";
 import { scale, stopServer } from "./podControl";
+import type { InputField } from "../run/stepInput";
 
 const WIPE = "openbao-raft-wipe-fresh";
 /**
@@ -172,7 +173,10 @@ export async function resetNewStore(ctx: StepContext): Promise<void> {
  * first. In every case, the step's checks are repeated once the server responds.
  * @throws Refused if the checks of `step` refuse the state of the started server
  */
-export async function startIfStopped(ctx: StepContext, step: Step): Promise<void> {
+export async function startIfStopped<Reads extends InputField>(
+  ctx: StepContext<Reads>,
+  step: Pick<Step<string, Reads[]>, "observe">,
+): Promise<void> {
   const { statefulSet } = await readServerState(ctx);
   if ((statefulSet.spec?.replicas ?? 0) > 0) return;
   const pod = `${ctx.input.release}-0`;
@@ -193,7 +197,10 @@ export async function startIfStopped(ctx: StepContext, step: Step): Promise<void
  * Repeats a step's initial checks, because the cluster may have changed since the step began.
  * @throws Refused if `step` refuses the current state
  */
-export async function recheckStep(ctx: StepContext, step: Step): Promise<void> {
+export async function recheckStep<Reads extends InputField>(
+  ctx: StepContext<Reads>,
+  step: Pick<Step<string, Reads[]>, "observe">,
+): Promise<void> {
   const seen = await step.observe(ctx);
   if (seen.state === "refuse") throw new Refused(seen.why, seen.hazard);
 }

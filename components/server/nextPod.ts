@@ -76,7 +76,10 @@ export async function nextPodDryRun(
  * check, but minutes or days earlier, and on a pod template that it could only predict.
  * @throws Refused if the API server rejects the pod, unless the user has waived this check (F59)
  */
-export async function refuseUnlessAdmitted(ctx: StepContext, set: V1StatefulSet): Promise<void> {
+export async function refuseUnlessAdmitted(
+  ctx: StepContext<"nextPodWaived">,
+  set: V1StatefulSet,
+): Promise<void> {
   if (ctx.input.nextPodWaived === true) return;
   const [{ answer, what, words }] = await Promise.all([
     nextPodDryRun(ctx.kube, ctx.input.namespace, set),

@@ -8,6 +8,7 @@ import { endHangingHooks } from "./hangingHook";
 import { findPod, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
 import { holdVolumes } from "./volumeHolder";
 import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
+import type { NextPodFields } from "../run/stepInput";
 
 /** Runs after the proof, directly before the server is stopped. */
 type BeforeStop = () => void | Promise<void>;
@@ -28,7 +29,7 @@ export async function scale(
  * @throws Refused if OpenBao is available, and the first server could not start again
  */
 export async function stopAllServers(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   purpose: "cutover" | "rollback",
   beforeStop: BeforeStop,
 ): Promise<void> {
@@ -55,7 +56,7 @@ export async function stopServer(ctx: StepContext): Promise<void> {
  * @throws Refused if the pod's server works, and its next pod could not start
  */
 export async function replacePod(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   pod: string,
   uid: string,
   beforeStop?: BeforeStop,

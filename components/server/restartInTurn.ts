@@ -16,6 +16,7 @@ import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits";
 import { proveSuccessors } from "./successor/prove";
 import { kubectl } from "../config/commands";
 import { endBackOff, replacePod } from "./podControl";
+import type { NextPodFields } from "../run/stepInput";
 
 /**
  * How long to wait for all nodes to be healthy voters. Autopilot needs ten seconds to consider a node stable
@@ -40,7 +41,7 @@ type BringUp = () => Promise<void>;
  * @throws Refused if a node still needs a restart after it was restarted
  */
 export async function rollingRestart(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   pendingPods: PendingPods,
   bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {
@@ -54,7 +55,7 @@ export async function rollingRestart(
 }
 
 async function restartAll(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   pendingPods: PendingPods,
   bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {
@@ -96,7 +97,7 @@ function unchangedPodRefusal(pod: string): Refused {
   );
 }
 
-async function restart(ctx: StepContext, pod: string, bringUp?: BringUp): Promise<void> {
+async function restart(ctx: StepContext<NextPodFields>, pod: string, bringUp?: BringUp): Promise<void> {
   await replacePod(ctx, pod, await readPodUid(ctx, pod), () => logProgress(ctx, `restarting ${pod}`));
   if (bringUp !== undefined) return bringUp();
   await waitForRunning(ctx, pod);
@@ -108,7 +109,7 @@ async function restart(ctx: StepContext, pod: string, bringUp?: BringUp): Promis
  * until this node is active again.
  */
 async function restartAlone(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   pod: string,
   bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {

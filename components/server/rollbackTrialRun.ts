@@ -52,7 +52,7 @@ export interface RollbackTrialResult {
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runRollbackTrial(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   options: RollbackTrialOptions,
 ): Promise<RollbackTrialResult> {
   const copy = await planCopy(ctx, options);
@@ -80,7 +80,7 @@ export async function runRollbackTrial(
 }
 
 async function planCopy(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   { leader, node, quiet, size }: RollbackTrialOptions,
 ): Promise<Copy> {
   const { release } = ctx.input;

@@ -17,7 +17,7 @@ import type { Concealed } from "../openbao/keys/concealed";
  * Returns the absolute path of the snapshot file in the config. A relative path is resolved against the
  * user's project folder, in which Pulumi runs each step.
  */
-export function snapshotPath(ctx: StepContext): string {
+export function snapshotPath(ctx: StepContext<"snapshot">): string {
   const file = ctx.input.snapshot?.file;
   if (file === undefined)
     throw new Refused('the config key "openbao-migration:snapshot.file" is not set', "F62");
@@ -97,7 +97,11 @@ export async function verifySnapshotAndKey(
  * the only source of the data.
  * @throws Refused if the snapshot is too old (F30)
  */
-export async function refuseOld(ctx: StepContext, file: string, facts: SnapshotFacts): Promise<void> {
+export async function refuseOld(
+  ctx: StepContext<"snapshot">,
+  file: string,
+  facts: SnapshotFacts,
+): Promise<void> {
   // Measure the age only up to the time when the old store was moved out of use, because no client can have
   // written to that store since.
   const aside = Date.parse((await ctx.journal.done("set-aside"))?.time ?? "");

@@ -73,7 +73,7 @@ export interface RunningCopy {
   readonly waitForLogLine: (line: string, seconds: number) => Promise<unknown>;
 }
 
-export async function planCopyPod(ctx: StepContext, unsealMethod: UnsealMethod): Promise<CopyPod> {
+export async function planCopyPod(ctx: StepContext<"trial">, unsealMethod: UnsealMethod): Promise<CopyPod> {
   const [source, set, services] = await Promise.all([
     serverConfig(ctx),
     readStatefulSet(ctx),
@@ -155,7 +155,7 @@ function splitContainers({ spec }: V1StatefulSet, trial: TrialPod): Copy["contai
  * test pod, the Job is rerun without that container.
  */
 export async function runTestServer<T>(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   copy: Copy,
   starts: (running: RunningCopy) => Promise<T>,
 ): Promise<{ readonly facts: JobResult["facts"]; readonly found: T }> {
@@ -286,7 +286,7 @@ async function waitForRunningCopy(
   return { pod, bao: ctx.bao(pod, port), waitForLogLine };
 }
 
-function refuseFailed({ input }: StepContext, result: JobResult, copy: Copy): void {
+function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: Copy): void {
   const { start, said } = result.facts;
   if (SEAL_MISSING.test(String(said))) {
     throw new Refused(

@@ -58,7 +58,7 @@ export interface TrialResult<T> {
  * @throws Refused with the test server's own error message if it cannot start on the copy
  */
 export async function runTrialMigration<T>(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   options: TrialOptions<T>,
 ): Promise<TrialResult<T>> {
   const copy = await planCopy(ctx, options);
@@ -86,7 +86,7 @@ export async function runTrialMigration<T>(
 
 /** Starts only the control, in order to read the file storage as it is now, without the real server. */
 export async function readControl<T>(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   options: Omit<TrialOptions<T>, "needsControl">,
 ): Promise<{ readonly facts: Facts<"trial">; readonly found: T }> {
   const { job, ...copy } = await planCopy(ctx, options);
@@ -111,7 +111,10 @@ async function keepingAlive<T>({ bao }: RunningCopy, work: Promise<T>): Promise<
   return work.finally(() => clearInterval(timer));
 }
 
-async function planCopy<T>(ctx: StepContext, options: Omit<TrialOptions<T>, "needsControl">): Promise<Copy> {
+async function planCopy<T>(
+  ctx: StepContext<"trial">,
+  options: Omit<TrialOptions<T>, "needsControl">,
+): Promise<Copy> {
   const { input } = ctx;
   const { release } = input;
   const [{ source, trial, ...pod }, entries, copied] = await Promise.all([

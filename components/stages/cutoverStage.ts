@@ -36,7 +36,6 @@ export class CutoverStage extends MigrationStage {
     // the Helm values, and its process continues with the next steps until the server is unsealed.
     const copied = this.stepsBefore("flip", {
       dependsOn: valuesToShow,
-      inputs: { stop: fromFileStorage ? { withNext: true } : {} },
     });
 
     // 4. With every other delivery, the Helm values become a resource here, when they can no longer start a server on the wrong store.

@@ -2,7 +2,7 @@ import * as command from "@pulumi/command";
 import * as pulumi from "@pulumi/pulumi";
 import { existsSync } from "node:fs";
 import type { StepRecord } from "../run/stepRecord";
-import { SNAPSHOT_DRILL, STEP_INPUT, type WrittenInput, STEP_NAMESPACE_UID } from "../run/stepInput";
+import { STEP_INPUT, type StoredInput, STEP_NAMESPACE_UID } from "../run/stepInput";
 import { programDigest } from "../run/evidence/programDigest";
 import { STEP_STACK } from "../run/stepOutput";
 
@@ -35,15 +35,13 @@ export interface MigrationStepArgs {
   /** The step's record in the table of all steps (run/plan.ts). */
   readonly record: StepRecord;
   /** The step's input. It contains no secret. */
-  readonly input: WrittenInput;
+  readonly input: StoredInput;
   readonly namespaceUid?: string | undefined;
   /**
    * True if the step must not run again when its input changes, because it records a past state.
    * @default false
    */
   readonly keepsInput?: boolean;
-  /** True if key holders unseal and stage verify has a snapshot drill. @default false */
-  readonly hasSnapshotDrill?: boolean;
 }
 
 /** The Pulumi resource for one step. This is the only place that creates a command.local.Command. */
@@ -65,7 +63,6 @@ export class MigrationStep extends pulumi.ComponentResource {
           [STEP_INPUT]: JSON.stringify(args.input),
           [STEP_STACK]: pulumi.getStack(),
           ...(args.namespaceUid !== undefined && { [STEP_NAMESPACE_UID]: args.namespaceUid }),
-          ...(args.hasSnapshotDrill === true && { [SNAPSHOT_DRILL]: "1" }),
           // This digest makes the preview show when the program has changed since the step ran.
           OPENBAO_MIGRATION_SCRIPT_SHA256: programDigest(),
         },

@@ -3,8 +3,8 @@ import type { MigrationConfig } from "../config/configSchema";
 import { MigrationStep } from "./migrationStep";
 import { stepsForConfig } from "../run/plan";
 import type { PlanStage, StepRecord } from "../run/stepRecord";
-import { stepInput } from "../run/inputFromConfig";
-import type { WrittenInput } from "../run/stepInput";
+import { inputOfStep } from "../steps/inputOfStep";
+import type { Findings, Triggers } from "../run/stepInput";
 
 export interface StageArgs {
   readonly config: MigrationConfig;
@@ -12,7 +12,7 @@ export interface StageArgs {
 
 interface StepOptions {
   /** Additional input, by step id. */
-  readonly inputs?: Readonly<Record<string, Partial<WrittenInput>>>;
+  readonly inputs?: Readonly<Record<string, Findings & Triggers>>;
   /** The ids of the steps that must not run again when their input changes. */
   readonly keepsInput?: readonly string[];
   /** What the first of the steps waits for, besides the step before it. */
@@ -28,7 +28,7 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
   private readonly plan: StepRecord[];
 
   constructor(
-    private readonly stage: PlanStage,
+    stage: PlanStage,
     type: string,
     private readonly stageName: string,
     private readonly config: MigrationConfig,
@@ -49,11 +49,9 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     { inputs = {}, keepsInput = [], dependsOn = [] }: StepOptions = {},
   ): MigrationStep[] {
     const first = this.steps.length;
-    const hasSnapshotDrill =
-      this.config.unseal === "people" && this.config.backup?.snapshotFile !== undefined;
     for (const record of this.plan.slice(first)) {
       if (record.id === until) break;
-      const input = { ...stepInput(record.id, this.config, this.stage), ...inputs[record.id] };
+      const input = { ...inputOfStep(record, this.config, inputs[record.id]), ...inputs[record.id] };
       const after = [...this.steps.slice(-1), ...(this.steps.length === first ? dependsOn : [])];
       const step = new MigrationStep(
         `${this.stageName}-${record.id}`,
@@ -61,7 +59,6 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
           record,
           input,
           namespaceUid: this.config.namespaceUid,
-          hasSnapshotDrill,
           ...(keepsInput.includes(record.id) && { keepsInput: true }),
         },
         { parent: this, dependsOn: after },

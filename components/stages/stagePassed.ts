@@ -3,7 +3,7 @@ import type { MigrationConfig, Stage } from "../config/configSchema";
 import type { PlanParts } from "../run/evidence/planDigest";
 import { MigrationStep } from "./migrationStep";
 import { passedStep, stepsForConfig } from "../run/plan";
-import { stepInput } from "../run/inputFromConfig";
+import { inputOfStep } from "../steps/inputOfStep";
 
 const TYPE = "openbao-migration:components:StagePassed";
 
@@ -27,19 +27,14 @@ export class StagePassed extends pulumi.ComponentResource {
   constructor(name: string, args: StagePassedArgs, opts?: pulumi.ComponentResourceOptions) {
     super(TYPE, name, {}, opts);
     const record = passedStep(args.stage);
-    // Build the input as for stage network, because this step needs none of the values that are specific to a
-    // stage.
-    const input = {
-      ...stepInput(record.id, args.config, "network"),
-      plan: args.plan,
-      ...(args.rehearsed !== undefined && { rehearsed: args.rehearsed }),
-      stageSteps: stepsForConfig(args.config)
-        .filter(({ stage }) => stage === args.stage)
-        .map(({ id }) => id),
-    };
+    const { config, plan, rehearsed = [] } = args;
+    const stageSteps = stepsForConfig(config)
+      .filter(({ stage }) => stage === args.stage)
+      .map(({ id }) => id);
+    const input = inputOfStep(record, config, { plan, rehearsed, stageSteps });
     const step = new MigrationStep(
       `${name}-step`,
-      { record, input, namespaceUid: args.config.namespaceUid, keepsInput: true },
+      { record, input, namespaceUid: config.namespaceUid, keepsInput: true },
       { parent: this },
     );
     this.finished = step.finished;

@@ -32,7 +32,7 @@ export const HOW_TO_ACCEPT =
   "If you set openbao-migration:inventory.namesFile to a path, the next run writes the ids and names of these items to that file. The ids of the items that";
 
 /** Returns true if step carry has verified the copy, and the user has not asked for a strict comparison. */
-export async function toleratesClients({ input, journal }: StepContext): Promise<boolean> {
+export async function toleratesClients({ input, journal }: StepContext<"strict">): Promise<boolean> {
   if (input.strict === true || !input.method.fromFileStorage) return false;
   const entries = await journal.entries();
   // The pod that has verified the copy may be gone before a run reads its result.
@@ -41,7 +41,10 @@ export async function toleratesClients({ input, journal }: StepContext): Promise
 }
 
 /** Returns the command that adds these ids to `inventory.accepted`. */
-export function acceptIds({ input }: Pick<StepContext, "input">, ids: readonly string[]): Command {
+export function acceptIds(
+  { input }: Pick<StepContext<"accepted">, "input">,
+  ids: readonly string[],
+): Command {
   const firstFree = input.accepted?.length ?? 0;
   return setConfig(Object.fromEntries(ids.map((id, at) => [`inventory.accepted[${firstFree + at}]`, id])));
 }
@@ -60,7 +63,7 @@ export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
  * @throws Refused if the run must not go on (F23)
  */
 export function judgeLiveServer(
-  ctx: StepContext,
+  ctx: StepContext<"accepted" | "namesFile">,
   before: Inventory,
   after: Inventory,
   { stillIntact, isSampled, refusesChanges, ...allowed }: VerdictOptions,
@@ -84,7 +87,11 @@ export function judgeLiveServer(
 }
 
 /** @throws Refused if a server that is in use differs in a way that its clients do not explain */
-function assertExplained({ input }: StepContext, { lost, regressed }: Comparison, stillIntact: string): void {
+function assertExplained(
+  { input }: StepContext<"accepted" | "namesFile">,
+  { lost, regressed }: Comparison,
+  stillIntact: string,
+): void {
   const causes = new Map(
     [...lost, ...regressed].map(({ id, kind, why, cause }) => [
       cause ?? id,

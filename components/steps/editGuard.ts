@@ -10,7 +10,7 @@ import { readServerState } from "../server/serverState";
 import { forgetObjects, rememberedObjects } from "../release/edits/objectsBefore";
 
 /** @throws Refused if the next apply would undo an edit that the user has not given up (F102) */
-export async function refuseLosingEdits(ctx: StepContext): Promise<void> {
+export async function refuseLosingEdits(ctx: StepContext<"discardEdits">): Promise<void> {
   const release = await availableRelease(ctx);
   const lost = release && (await findLostEdits(ctx.kube, release)).lost;
   if (lost !== undefined)
@@ -32,7 +32,7 @@ export async function refuseOverriddenValues({ kube, input }: StepContext): Prom
  * Compares the live objects with those of `rememberObjects`, which are forgotten unless it refuses.
  * @throws Refused if the apply has changed more than the migration's values, without the user's consent (F102)
  */
-export async function refuseUnplannedChanges(ctx: StepContext): Promise<void> {
+export async function refuseUnplannedChanges(ctx: StepContext<"discardEdits">): Promise<void> {
   const { kube, input } = ctx;
   const before = deliveryOf(input).readsValues ? undefined : await rememberedObjects(ctx);
   if (before === undefined) return;
@@ -48,7 +48,7 @@ export async function refuseUnplannedChanges(ctx: StepContext): Promise<void> {
 }
 
 /** Returns undefined unless the first server is unsealed, and on Raft has a leader. */
-async function availableRelease(ctx: StepContext): Promise<EditedRelease | undefined> {
+async function availableRelease(ctx: StepContext<"discardEdits">): Promise<EditedRelease | undefined> {
   const { release, status0, statefulSet } = await readServerState(ctx);
   if (status0?.sealed !== false || statefulSet.spec?.replicas === 0) return undefined;
   if (status0.storageType === "raft" && (await currentLeader(ctx)) === undefined) return undefined;

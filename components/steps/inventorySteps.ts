@@ -43,6 +43,8 @@ import { NOTE } from "../run/stepEvents";
  */
 const MAX_LEADERS = 4;
 
+const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
+
 type InventoryStep = Extract<StepId, `inventory-${string}`>;
 type CompareStep = Extract<StepId, `compare-${string}`>;
 
@@ -55,9 +57,10 @@ export function inventoryStep(
   id: InventoryStep,
   label: string,
   of: "source" | "moved" = "source",
-): Step<InventoryStep> {
+): Step<InventoryStep, ["strict"]> {
   return {
     id,
+    reads: ["strict"],
 
     async observe(ctx): Promise<Observation<InventoryStep>> {
       const done = await ctx.journal.done(id);
@@ -131,9 +134,10 @@ export function compareStep(
   id: string,
   at: "cutover" | "later" = "later",
   later?: LaterInventory,
-): Step<CompareStep, Facts<CompareStep>> {
+): Step<CompareStep, typeof COMPARISON_READS, Facts<CompareStep>> {
   return {
     id,
+    reads: COMPARISON_READS,
 
     async observe(ctx): Promise<Observation<CompareStep>> {
       const done = await ctx.journal.done(id);
@@ -195,7 +199,7 @@ function readAfterOutage(ctx: StepContext, take: () => Promise<Inventory>): Prom
  * @param before the inventory that the result will be compared with. Secrets that it lacks are only listed.
  */
 export async function takeInventoryFromLeader(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   pods: readonly string[],
   before?: Inventory,
 ): Promise<Inventory> {
@@ -222,7 +226,7 @@ export async function takeInventoryFromLeader(
 
 /** Takes a content inventory from one pod. Its digests use the HMAC key of this migration. */
 export async function takeInventoryFromPod(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   pod: string,
   options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> = {},
 ): Promise<Inventory> {

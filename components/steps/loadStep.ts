@@ -5,10 +5,11 @@ import { basename, join, sep } from "node:path";
 import { PROJECT_ROOT } from "../config/projectRoot";
 import type { Step } from "../run/step";
 
+const FILES = readdirSync(join(PROJECT_ROOT, "components/steps"), { recursive: true, encoding: "utf8" });
+
 /** Returns the path of a step's file, relative to components/steps, or undefined if there is no such file. */
 export function findStepFile(script: string): string | undefined {
-  const files = readdirSync(join(PROJECT_ROOT, "components/steps"), { recursive: true, encoding: "utf8" });
-  return files.find((path) => basename(path) === `${script}.ts`);
+  return FILES.find((path) => basename(path) === `${script}.ts`);
 }
 
 /** Loads the step of that name. Returns undefined if there is no such file, or if the file is not a step. */

@@ -34,9 +34,10 @@ export function foreignBackups({ backup }: MigrationConfig, history: readonly Jo
 export async function observeBackupFile(
   ctx: StepContext,
   step: BackupStep,
+  file: string | undefined,
 ): Promise<Observation<BackupStep>> {
   const done = await ctx.journal.done(step);
-  return done !== undefined && done.observed.file === ctx.input.file
+  return done !== undefined && done.observed.file === file
     ? { state: "done", observed: done.observed }
     : { state: "todo", observed: {} };
 }
@@ -49,9 +50,9 @@ export async function observeBackupFile(
  */
 export async function writeBackupFile<F extends { readonly sha256: string }>(
   ctx: StepContext,
+  name: string | undefined,
   write: (draft: string) => Promise<F>,
 ): Promise<F & { readonly file: string }> {
-  const name = ctx.input.file;
   if (name === undefined) throw new Error(`step "${ctx.input.step}" has no file; this is a bug`);
   const file = resolve(name);
   await assertWritableFolder(dirname(file));

@@ -8,7 +8,7 @@ import type { StepContext } from "../run/step";
  * user's project, where Pulumi runs each step. If the file cannot be written, that is logged and the step
  * continues.
  */
-export function writeNames(ctx: StepContext, namesOf: () => readonly string[]): void {
+export function writeNames(ctx: StepContext<"namesFile">, namesOf: () => readonly string[]): void {
   const file = ctx.input.namesFile;
   if (file === undefined) return;
   const names = namesOf();

@@ -30,8 +30,11 @@ declare module "../cluster/stepFacts" {
   }
 }
 
-export const passed: Step<`passed-${Stage}`> = {
+const READS = ["plan", "stageSteps", "rehearsed"] as const;
+
+export const passed: Step<`passed-${Stage}`, typeof READS> = {
   id: "passed",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<`passed-${Stage}`>> {
     const run = await ctx.journal.run();
@@ -67,12 +70,15 @@ export const passed: Step<`passed-${Stage}`> = {
   },
 };
 
-function rehearsalFacts(ctx: StepContext): Facts<`passed-${Stage}`> {
+function rehearsalFacts(ctx: StepContext<"plan" | "rehearsed">): Facts<`passed-${Stage}`> {
   const { rehearsed: stages = [] } = ctx.input;
   return stages.length === 0 ? {} : { rehearsed: { stages, planDigest: planDigest(planOf(ctx)) } };
 }
 
-function whyNotPassed(ctx: StepContext, run: JournalRun | undefined): string | undefined {
+function whyNotPassed(
+  ctx: StepContext<"plan" | "stageSteps">,
+  run: JournalRun | undefined,
+): string | undefined {
   if (run === undefined || run.id === "") return "there is no journal";
   const steps = ctx.input.stageSteps;
   if (steps === undefined) throw new Error(`step "${ctx.input.step}" has no steps; this is a bug`);
@@ -85,7 +91,7 @@ function stageOf(ctx: StepContext): Stage {
   return found;
 }
 
-function planOf(ctx: StepContext) {
+function planOf(ctx: StepContext<"plan">) {
   if (ctx.input.plan === undefined) throw new Error(`step "${ctx.input.step}" has no plan; this is a bug`);
   return ctx.input.plan;
 }

@@ -7,6 +7,9 @@ import { hasGrownSinceRestart } from "../run/unsealRounds";
 import { podUids, restartedPods } from "../server/serverPods";
 import { assertProven } from "../server/unseal/unseal";
 import { useKeyHolders } from "../openbao/keys/keySource";
+import type { NextPodFields } from "../run/stepInput";
+
+const READS = ["nextPodWaived", "nextStartWaived"] as const;
 
 type RestartStep = "restart-nodes" | "restart-sealed";
 
@@ -26,9 +29,10 @@ interface RestartOptions extends Pick<Step, "needsPause"> {
 export function restartStep(
   id: RestartStep,
   { needsPause = false, fewer }: RestartOptions = {},
-): Step<RestartStep, Facts<RestartStep>> {
+): Step<RestartStep, typeof READS, Facts<RestartStep>> {
   return {
     id,
+    reads: READS,
     ...(needsPause && { needsPause }),
 
     async observe(ctx): Promise<Observation<RestartStep>> {
@@ -63,7 +67,7 @@ export function restartStep(
  * @param first the pods as the step's first attempt found them
  */
 async function restartOnly(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   { pods, why }: FewerRestarts,
   first: PodIdentities,
 ): Promise<Facts<RestartStep>> {

@@ -12,10 +12,17 @@ import { withThrottledPolls } from "../openbao/quota/throttledPolls";
 import { quotaWaitOf } from "../run/quotaWait";
 import { programDigest } from "../run/evidence/programDigest";
 import { whilePaused, type StillPaused } from "../release/pause/pauseWatch";
-import { readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepInput";
+import { type InputField, readStepInput, type StepInput, STEP_NAMESPACE_UID } from "../run/stepInput";
 import { StillWaiting } from "../run/until";
 import { assertNotAborted } from "../run/waitGuard";
-import { type Observation, type Step, Refused, type StepContext } from "../run/step";
+import {
+  type AnyContext,
+  contextOfInner,
+  type Observation,
+  type Step,
+  Refused,
+  type StepContext,
+} from "../run/step";
 import { whileVolumesFollow } from "../server/volumeHolder";
 import { explainElections } from "../server/explainElections";
 import type { Place } from "../config/commands";
@@ -97,10 +104,10 @@ export function main(step: Step): void {
  */
 export function withContexts<T>(
   target: ProvenTarget,
-  input: StepInput,
+  input: StepInput<InputField>,
   holder: string,
   place: Place,
-  work: (contextOf: (id: string) => StepContext) => Promise<T>,
+  work: (contextOf: (id: string) => AnyContext) => Promise<T>,
 ): Promise<T> {
   const kube = uncheckedWriter(target);
   return withLease(kube, input.namespace, holder, async (lease) => {
@@ -132,7 +139,7 @@ export function withContexts<T>(
 export async function runWithNext(
   step: Step,
   id: string,
-  contextOf: (id: string) => StepContext,
+  contextOf: (id: string) => AnyContext,
   onNext: (next: Step) => void,
 ): Promise<StepResult> {
   const first = contextOf(id);
@@ -155,13 +162,13 @@ export async function runWithNext(
 
 async function runFollowing(
   following: readonly Step[],
-  contextOf: (id: string) => StepContext,
+  contextOf: (id: string) => AnyContext,
   onNext: (next: Step) => void,
 ): Promise<void> {
   for (const next of following) {
     onNext(next);
     armFailpoint(next.id);
-    const ctx = contextOf(next.id);
+    const ctx = contextOfInner(contextOf(next.id), next, next.id);
     // A following step may refuse because it needs a resource that Pulumi has not created yet. Stop silently:
     // Pulumi later runs that step in its own process, which reports the refusal if it remains.
     const observation = await next.observe(ctx);
@@ -170,7 +177,7 @@ async function runFollowing(
   }
 }
 
-async function runJournalled(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
+async function runJournalled(step: Step, ctx: AnyContext, known?: Observation): Promise<StepResult> {
   const { journal, input } = ctx;
   try {
     const result = await whileWatched(ctx, () => runPhases(step, ctx, known));
@@ -197,14 +204,14 @@ async function runJournalled(step: Step, ctx: StepContext, known?: Observation):
  * tests, which supply their own context.
  * @param known the step's observation, if the caller has just made it
  */
-export function runPhases(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
+export function runPhases(step: Step, ctx: AnyContext, known?: Observation): Promise<StepResult> {
   return observeAndAct(step, ctx, known).catch(async (error: Error) => {
     await step.recover?.(ctx, error);
     throw error;
   });
 }
 
-async function observeAndAct(step: Step, ctx: StepContext, known?: Observation): Promise<StepResult> {
+async function observeAndAct(step: Step, ctx: AnyContext, known?: Observation): Promise<StepResult> {
   const observation = known ?? (await step.observe(ctx));
   if (observation.state === "refuse")
     throw new Refused(observation.why, observation.hazard, observation.remedy).withFacts(observation.facts);
@@ -219,7 +226,7 @@ async function observeAndAct(step: Step, ctx: StepContext, known?: Observation):
 
 async function runActPhase(
   step: Step,
-  ctx: StepContext,
+  ctx: AnyContext,
   before: object,
   stillPaused: StillPaused,
 ): Promise<StepResult> {
@@ -228,12 +235,25 @@ async function runActPhase(
   return { result: "done", observed: { ...(await actAndRecord(step, ctx, stillPaused)) } };
 }
 
+/** Runs `step` again inside another step's act, with its own id and its own input. */
+export async function repeatStep<Reads extends InputField>(
+  ctx: StepContext<NoInfer<Reads>>,
+  step: Step<string, readonly Reads[]>,
+  id = step.id,
+): Promise<void> {
+  await actAndRecord(step, contextOfInner(ctx, step, id));
+}
+
 /**
  * Acts, verifies, and records the step as done.
  * @param stillPaused absent for a step that runs inside another step's act: that step checks that the release
  * stays suspended
  */
-export async function actAndRecord(step: Step, ctx: StepContext, stillPaused?: StillPaused): Promise<object> {
+async function actAndRecord<Reads extends InputField>(
+  step: Step<string, readonly Reads[]>,
+  ctx: StepContext<Reads>,
+  stillPaused?: StillPaused,
+): Promise<object> {
   const result = await step.act(ctx);
   await stillPaused?.();
   const observed = await step.verify(ctx, result);
@@ -248,7 +268,7 @@ export async function actAndRecord(step: Step, ctx: StepContext, stillPaused?: S
  * @returns true if an entry was added
  */
 async function recordFound(
-  { journal, lease, input: { step } }: StepContext,
+  { journal, lease, input: { step } }: AnyContext,
   observed: object,
 ): Promise<boolean> {
   const results = (await journal.entries()).filter(isEntryOf(step, "done", "found"));
@@ -259,13 +279,13 @@ async function recordFound(
 }
 
 function createContext(
-  input: StepInput,
+  input: StepInput<InputField>,
   target: ProvenTarget,
   shared: Pick<StepContext, "kube" | "journal" | "lease" | "place" | "startedJobs">,
   pods: Map<string, OpenBao>,
-): StepContext {
+): AnyContext {
   const { kube, place, startedJobs } = shared;
-  const ctx: StepContext = {
+  const ctx: AnyContext = {
     ...shared,
     input,
     bao(pod, port) {

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { MIGRATION_STAGES } from "../../components/config/configSchema";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { findStepFile } from "../../components/steps/loadStep";
+import { findStepFile, loadStep } from "../../components/steps/loadStep";
 import { passedStep, planSteps } from "../../components/run/plan";
+import { storedName } from "../../components/run/stepInput";
 import type { StepRecord } from "../../components/run/stepRecord";
 import { toMarkdown, pageHeader, links, type Page } from "./markdown";
 import { stepTitle } from "../../components/run/stepTitles";
@@ -49,12 +50,12 @@ A step reads its input as JSON from the environment variable \`OPENBAO_MIGRATION
 \`\`\`sh
 OPENBAO_MIGRATION_STEP='{"step":"services","namespace":"openbao","release":"openbao","replicas":3,
   "keySecret":{"name":"openbao-unseal","unsealKey":"unseal-key","rootToken":"root-token"},
-  "podTimeoutSeconds":300,"copyTimeoutSeconds":3600,"volatile":[]}' \\
+  "podTimeoutSeconds":300,"copyTimeoutSeconds":3600}' \\
   node components/steps/launch.mjs services
 \`\`\`
 
-The last argument is the name of the step's file. Add \`context\`, \`delivery\`, \`path\`, \`tls\`, \`unseal\`, \`keyFile\` and \`tokenFile\` if your config has
-them. \`land-git\` also needs \`git\` and \`performanceMultiplier\`.
+The last argument is the name of the step's file. Add \`context\`, \`delivery\`, \`path\` (the value of \`carry\`), \`tls\`, \`unseal\`, \`keyFile\` and \`tokenFile\` if your config has
+them. Also add the fields that the step lists under "Input".
 `.split("\n");
 
 function planForMethod(method: keyof typeof MIGRATION_METHODS): StepRecord[] {
@@ -108,6 +109,7 @@ function stepSection({ id, script, needs, hazards }: StepRecord, source: string)
       : [`migration method ${methods.map(describeMethod).join(", ")}`]),
     ...(needs === undefined ? [] : [needs]),
   ];
+  const reads = loadStep(script).reads.map((name) => `\`${storedName(name)}\``);
   return [
     `### ${id}`,
     "",
@@ -115,7 +117,7 @@ function stepSection({ id, script, needs, hazards }: StepRecord, source: string)
     `- Needs: ${toMarkdown(before)}`,
     `- Result: ${toMarkdown(after)}`,
     ...(only.length === 0 ? [] : [`- Only with: ${only.join("; ")}`]),
-    `- File: \`${script}\`. Related codes: ${links("codes.md", hazards)}`,
+    `- File: \`${script}\`.${reads.length === 0 ? "" : ` Input: ${reads.join(", ")}.`} Related codes: ${links("codes.md", hazards)}`,
     "",
   ];
 }

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import { pendingRotation } from "../../components/openbao/keys/rotation";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 import { hardenShares } from "../../components/steps/harden/hardenShares";
 import { runPhases } from "../../components/steps/runStep";
 import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
@@ -47,10 +47,10 @@ describe("step harden-shares with the real OpenBao", () => {
   }
 
   /** With the key in the Secret, and with what hears the run. */
-  function contextOf(key: string, hear: (text: string) => void, seconds = 60): StepContext {
+  function contextOf(key: string, hear: (text: string) => void, seconds = 60): AnyContext {
     const harden = { shares: { ...people.shares, pgpKeys: [...people.shares.pgpKeys] } };
     const input = { step: "harden-shares", unsealTimeoutSeconds: seconds, harden };
-    const log: StepContext["log"] = (message, remedy = []) => hear(messageText(message, remedy, PLACE));
+    const log: AnyContext["log"] = (message, remedy = []) => hear(messageText(message, remedy, PLACE));
     return { ...realStep(server, { ...old, key }, input).context, log };
   }
 

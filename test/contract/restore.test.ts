@@ -9,7 +9,7 @@ import { readSnapshot, SnapshotProblem } from "../../components/openbao/snapshot
 import { assertKeyDecryptsSnapshot } from "../../components/openbao/snapshot/snapshotKey";
 import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
 import { runPhases } from "../../components/steps/runStep";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 import { restore } from "../../components/steps/cutover/restore";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
@@ -128,7 +128,7 @@ describe("snapshots and restore on the real OpenBao", () => {
     await empty.done("inventory-cutover", { clusterId });
     await empty.done("final-snapshot", { file, sha256: facts.sha256 });
     const input = { ...empty.context.input, podTimeoutSeconds: 60, copyTimeoutSeconds: 60 };
-    const context: StepContext = { ...empty.context, input, bao: () => target.bao };
+    const context: AnyContext = { ...empty.context, input, bao: () => target.bao };
     const { observed } = await runPhases(restore, context);
     assert.equal(observed["clusterId"], clusterId);
     const read = await target.bao.request("GET", "/v1/kv1/last", { token: keys.token });

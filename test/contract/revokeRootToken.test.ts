@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generateRootNeedsToken } from "../../components/openbao/hardenNeeds";
 import { sealStatus } from "../../components/openbao/openBaoStatus";
-import type { StepInput } from "../../components/run/stepInput";
 import { revokeRootToken } from "../../components/steps/harden/revokeRootToken";
 import { rotateKey } from "../../components/steps/harden/rotateKey";
 import { runPhases } from "../../components/steps/runStep";
@@ -14,6 +13,7 @@ import { KEY_SECRET, realStep } from "../support/realStep";
 import { prints } from "../support/printed";
 import { conceal } from "../../components/openbao/keys/concealed";
 import { underLease } from "../../components/access/underLease";
+import type { AnyInput } from "../support/stepInputs";
 
 describe("the steps rotate-key and revoke-root-token with the real OpenBao", () => {
   let folder: string;
@@ -50,7 +50,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
   }
 
   /** The step's world with this token in the config's file. */
-  function withToken(token: string, more: Partial<StepInput> = {}) {
+  function withToken(token: string, more: Partial<AnyInput> = {}) {
     const tokenFile = join(folder, "token");
     writeFileSync(tokenFile, token);
     const real = realStep(server, keys, { step: "revoke-root-token", tokenFile, ...more });

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { raftLayer } from "../../components/release/values/raftLayer";
 import { valuesRecord } from "../../components/release/values/originalValues";
 import { runPhases } from "../../components/steps/runStep";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 import { pause } from "../../components/steps/cutover/pause";
 import { PAUSED_ANNOTATION } from "../../components/release/release";
 import { EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
@@ -216,7 +216,7 @@ export interface FenceFixture {
 }
 
 interface Made {
-  readonly context: StepContext;
+  readonly context: AnyContext;
   /** How often another program has acted. */
   outside?(): number;
   end?(): void;
@@ -390,7 +390,7 @@ function copied(): FenceFixture {
       const fixture = await carryFixtures["raftStopped"]!(new StepFixture("final-snapshot"));
       const snapshot = { file: join(folder, "source.snap"), from: "source" as const, maxAgeHours: 24 };
       const context = obeyed(fixture, MIGRATION_METHODS.restore);
-      return { context: { ...context, input: { ...context.input, snapshot } as StepContext["input"] } };
+      return { context: { ...context, input: { ...context.input, snapshot } as AnyContext["input"] } };
     },
   };
 }

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { Journal } from "../../components/cluster/journal";
 import { streaming, type OpenBao, type StreamingOpenBao } from "../../components/openbao/openBaoClient";
 import { runPhases } from "../../components/steps/runStep";
-import type { Step, StepContext } from "../../components/run/step";
+import type { Step, AnyContext } from "../../components/run/step";
 import { withAbortableWaits } from "../../components/run/waitGuard";
 import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../components/release/release";
 import { underLease } from "../../components/access/underLease";
@@ -42,7 +42,7 @@ interface Write {
  */
 export async function fencedRun(
   step: Step,
-  context: StepContext,
+  context: AnyContext,
   lostFrom = Infinity,
   outside: () => number = () => 0,
 ): Promise<FencedRun> {
@@ -74,7 +74,7 @@ export async function fencedRun(
     looks = LOOKS;
   };
 
-  const fence: StepContext["lease"] = {
+  const fence: AnyContext["lease"] = {
     ...context.lease,
     assertHeld() {
       settleOutside();

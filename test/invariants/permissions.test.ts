@@ -12,7 +12,7 @@ import {
 } from "../../components/gate/permissions/permissions";
 import { MIGRATION_METHODS } from "../../components/config/migrationMethod";
 import { runPhases } from "../../components/steps/runStep";
-import type { Step, StepContext } from "../../components/run/step";
+import type { Step, AnyContext } from "../../components/run/step";
 import { fluxFacts } from "../../components/release/flux/fluxFacts";
 import { planSteps } from "../../components/run/plan";
 import type { PlanStage } from "../../components/run/stepRecord";
@@ -132,14 +132,14 @@ describe("the servers that the steps above speak to (F50)", () => {
 async function permissionsOf(
   fixture: StepFixture,
   step: Step,
-  input: StepContext["input"] = fixture.context.input,
+  input: AnyContext["input"] = fixture.context.input,
 ): Promise<ReadonlySet<string>> {
   const used = new Set<string>();
   let over = false;
   const kube = Object.create(fixture.kube) as typeof fixture.kube;
   kube.waitFor = (collection, name, done, options) =>
     fixture.kube.waitFor(collection, name, done, { ...options, timeoutSeconds: 0 });
-  const bao: StepContext["bao"] = (pod) => {
+  const bao: AnyContext["bao"] = (pod) => {
     if (over) throw new Error("the run is over");
     spokenTo.add(pod);
     return fixture.context.bao(pod);

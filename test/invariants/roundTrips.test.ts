@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readClusterState } from "../../components/gate/read/clusterState";
 import { startJob } from "../../components/jobs/nodeJob";
-import type { Step, StepContext } from "../../components/run/step";
+import type { Step, AnyContext } from "../../components/run/step";
 import { readServerState } from "../../components/server/serverState";
 import { runWithNext, withContexts } from "../../components/steps/runStep";
 import { configOf, raftFixture, standaloneFixture } from "../support/fixtures/gateFixture";
@@ -11,6 +11,7 @@ import { proveTarget } from "../../components/access/provenTarget";
 
 const idle: Step = {
   id: "idle",
+  reads: [],
   observe: async (ctx) => ({
     state: (await ctx.journal.done(ctx.input.step)) ? "done" : "todo",
     observed: {},
@@ -49,7 +50,7 @@ describe("the number of sequential round trips", () => {
   });
 
   const job = { name: "guard", script: "guard.sh", timeoutSeconds: 1 };
-  const actions: [string, number, (ctx: StepContext) => Promise<unknown>][] = [
+  const actions: [string, number, (ctx: AnyContext) => Promise<unknown>][] = [
     ["reading the journal again", 0, (ctx) => ctx.journal.entries()],
     ["checking the Lease and the pause", 1, (ctx) => ctx.lease.assertHeld()],
     ["reading the server's state", 2, readServerState],

@@ -14,7 +14,7 @@ import { configKey } from "../../components/config/configSchema";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { runGate } from "../../components/gate/gate";
 import { keyFingerprint } from "../../components/openbao/keys/proveKey";
-import { stepInput } from "../../components/run/inputFromConfig";
+import { storedInput } from "../support/stepInputs";
 import { STEP_INPUT, STEP_NAMESPACE_UID } from "../../components/run/stepInput";
 import { LANDED, OperatedCluster, podPath } from "../components/cli/servers/operatedCluster";
 import { restoreConnections, serveCluster } from "../support/fakes/servedCluster";
@@ -24,7 +24,8 @@ import { keepEnvironment } from "../support/keptEnvironment";
 import { tempFolder } from "../support/tempFolder";
 import { withLiveAccess } from "../../components/gate/read/liveAccess";
 import { runOnCluster } from "../../components/cli/commandContext";
-import { loadStep } from "../../components/steps/loadStep";
+import { contextOfInner } from "../../components/run/step";
+import { restartNodes } from "../../components/steps/verify/restartNodes";
 
 const COMMANDS = {
   unseal: () => unsealCommand.run(["prod"]),
@@ -196,12 +197,11 @@ describe("a key or token goes to no stranger", () => {
 
   const restartInStageVerify = () => {
     const config = configOf({ keyFile, namespaceUid: "here", podTimeoutSeconds: 30 });
-    const step = loadStep("restartNodes");
     return runOnCluster(
       { stack: "prod", config, step: "restart-command", title: "", failure: "" },
       (command) =>
         command
-          .withLease((ctx) => step.act({ ...ctx, input: { ...ctx.input, step: step.id } }))
+          .withLease((ctx) => restartNodes.act(contextOfInner(ctx, restartNodes, restartNodes.id)))
           .then(() => 0),
     );
   };
@@ -235,7 +235,7 @@ describe("a key or token goes to no stranger", () => {
     });
 
   it("a step of stage verify refuses a kubeconfig that has changed since the gate", async () => {
-    const input = JSON.stringify(stepInput("restart-nodes", configOf({ keyFile }), "verify"));
+    const input = JSON.stringify(storedInput("restart-nodes", configOf({ keyFile })));
     const env = { ...process.env, [STEP_INPUT]: input, [STEP_NAMESPACE_UID]: "elsewhere" };
     const step = promisify(execFile)("node", ["components/steps/launch.mjs", "restartNodes"], {
       cwd: PROJECT_ROOT,

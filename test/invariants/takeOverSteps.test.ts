@@ -35,7 +35,8 @@ const DOWN: Readonly<Record<string, (fixture: StepFixture) => unknown>> = {
 
 const NO_FILES: Input = {
   tokenFile: MISSING_FILE,
-  file: MISSING_FILE,
+  backupFile: MISSING_FILE,
+  snapshotFile: MISSING_FILE,
   valuesFile: MISSING_FILE,
   talos: { nodes: [], nodeSubnets: [] },
 };

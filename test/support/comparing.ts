@@ -1,7 +1,7 @@
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { inventoryKey, saveInventory } from "../../components/openbao/inventory/inventoryStore";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 import { ModelOpenBao, modelContent, type ModelContent } from "./fakes/modelOpenBao";
 import { StepFixture } from "./fixtures/stepContext";
 import { intercepted } from "./fakes/fakeOpenBao";
@@ -13,7 +13,7 @@ import { intercepted } from "./fakes/fakeOpenBao";
  */
 export async function comparing(
   change: (content: ModelContent) => void = () => undefined,
-): Promise<{ context: StepContext; said: string[] }> {
+): Promise<{ context: AnyContext; said: string[] }> {
   const { kube, context, said } = new StepFixture("compare-verify").onRaft();
   const content = modelContent();
   const model = new ModelOpenBao(content);
@@ -25,7 +25,7 @@ export async function comparing(
 }
 
 /** The context's servers, with the model's content. */
-export function served(context: StepContext, model: OpenBao): StepContext["bao"] {
+export function served(context: AnyContext, model: OpenBao): AnyContext["bao"] {
   const ofNode = /^\/v1\/sys\/(seal-status|health|leader|storage|unseal|step-down)/;
   return intercepted(context, ({ method, path, call }) =>
     ofNode.test(path) ? undefined : model.request(method, path, call),

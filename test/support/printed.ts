@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { Place } from "../../components/config/commands";
 import { remedyOf, remedyText, type Remedy } from "../../components/config/remedy";
 import { messageText } from "../../components/run/stepOutput";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 
 /** The user for whom the tests print commands. */
 export const PLACE: Place = { stack: "prod", context: "eu", namespace: "openbao", installed: false };
@@ -23,6 +23,6 @@ export function prints(...patterns: RegExp[]): (error: unknown) => true {
 }
 
 /** A step's `log` that collects each message with its remedy, as it is printed. */
-export function logTo(messages: string[]): StepContext["log"] {
+export function logTo(messages: string[]): AnyContext["log"] {
   return (message, remedy = []) => void messages.push(messageText(message, remedy, PLACE));
 }

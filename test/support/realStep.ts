@@ -1,21 +1,21 @@
 import { OpenBaoUnreachable, type OpenBao } from "../../components/openbao/openBaoClient";
-import type { StepContext } from "../../components/run/step";
-import type { StepInput } from "../../components/run/stepInput";
+import type { AnyContext } from "../../components/run/step";
 import type { Keys, RealBao } from "./realBao";
 import { StepFixture, SERVER_LABELS } from "./fixtures/stepContext";
 import { conceal } from "../../components/openbao/keys/concealed";
+import type { AnyInput } from "./stepInputs";
 
 const NS = "/api/v1/namespaces/openbao";
 const POD = `${NS}/pods/openbao-0`;
 export const KEY_SECRET = `${NS}/secrets/openbao-unseal`;
 
 /** A step's world with the real server as its only pod, and the keys in the key Secret. */
-export function realStep(server: RealBao, { key, token }: Keys, input: Partial<StepInput>) {
+export function realStep(server: RealBao, { key, token }: Keys, input: Partial<AnyInput>) {
   const fixture = new StepFixture("harden").statefulSet(1).pod0("rev-1");
   fixture.kube.patch(POD, { metadata: { labels: SERVER_LABELS } });
   const base64 = (text: string) => Buffer.from(text).toString("base64");
   fixture.kube.put(KEY_SECRET, { data: { "unseal-key": base64(key), "root-token": base64(token) } });
-  const context: StepContext = {
+  const context: AnyContext = {
     ...fixture.context,
     input: { ...fixture.context.input, ...input },
     keys: () => Promise.resolve({ unsealKey: conceal(key) }),

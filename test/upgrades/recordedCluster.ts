@@ -8,7 +8,7 @@ import { configKey } from "../../components/config/configSchema";
 import type { ClusterAccess } from "../../components/gate/read/clusterState";
 import { readKeys, readToken } from "../../components/openbao/keys/keySource";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
-import type { StepContext } from "../../components/run/step";
+import type { AnyContext } from "../../components/run/step";
 import { checkoutIn } from "../../rehearsal/source/platformCheckout";
 import { isolatedGitEnv } from "../../rehearsal/tools/isolatedGit";
 import { FakeKube } from "../support/fakes/fakeKube";
@@ -69,7 +69,7 @@ export class RecordedCluster {
     };
   }
 
-  context(input: StepContext["input"]): StepContext {
+  context(input: AnyContext["input"]): AnyContext {
     const { kube, journal, bao } = this;
     return {
       ...{ input, kube, journal, bao, place: PLACE, startedJobs: new Set() },

@@ -22,6 +22,7 @@ import { parseArguments, type Command } from "../terminal";
 import { refusalFor, whyUnread } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
 import { replacePod } from "../../server/podControl";
+import type { NextPodFields } from "../../run/stepInput";
 
 const USAGE = `npm run repair -- STACK
   (with the installed package: npx openbao-raft-migration repair STACK)
@@ -81,7 +82,11 @@ function requireRepairable(facts: StatusFacts, { config }: CommandContext): void
     throw refusalFor([diagnosis], "F53");
 }
 
-async function restore(ctx: StepContext, command: CommandContext, facts: StatusFacts): Promise<void> {
+async function restore(
+  ctx: StepContext<NextPodFields>,
+  command: CommandContext,
+  facts: StatusFacts,
+): Promise<void> {
   // A commit cannot undo an edit while the Argo CD Application is paused, not even before the switch to Raft.
   const isEdited =
     phaseIn(facts).name === "paused" &&
@@ -103,7 +108,7 @@ async function restore(ctx: StepContext, command: CommandContext, facts: StatusF
 }
 
 /** Starts the voters that the Helm values do not count yet, and replaces a pod that has started with the old values. */
-async function startServers(ctx: StepContext, command: CommandContext): Promise<void> {
+async function startServers(ctx: StepContext<NextPodFields>, command: CommandContext): Promise<void> {
   const { namespace, release, method, podTimeoutSeconds } = ctx.input;
   const facts = await until<StatusFacts>("the StatefulSet for Raft", podTimeoutSeconds, async () => {
     const seen = await command.readFacts();

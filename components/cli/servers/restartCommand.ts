@@ -24,7 +24,7 @@ import { refuseProblems } from "../../server/successor/prove";
 import { waitForSealStatus } from "../../server/serverWaits";
 import { requireEnoughShares } from "../../server/unseal/unseal";
 import { EXIT } from "../../steps/runStep";
-import { runOnCluster, type CommandContext } from "../commandContext";
+import { runOnCluster, type CommandContext, type LeaseContext } from "../commandContext";
 import { saveAndRecordSnapshot } from "../snapshotCommand";
 import { stackConfig, stackName } from "../stackFile";
 import { askUser, parseArguments, type Command } from "../terminal";
@@ -136,7 +136,7 @@ async function confirmAndRestart(
 
 /** Makes, checks and shows the plan. */
 async function prepare(
-  ctx: StepContext,
+  ctx: StepContext<"nextStartWaived">,
   { config }: CommandContext,
   facts: StatusFacts,
 ): Promise<RestartPlan | undefined> {
@@ -160,7 +160,11 @@ async function prepare(
  * Returns the sentences that say what is not proven about the next pods.
  * @throws Refused if one could not start. If a server is sealed or down, that refusal waits until it has been revived.
  */
-async function examineNextPods(ctx: StepContext, plan: RestartPlan, hasSealed: boolean): Promise<string[]> {
+async function examineNextPods(
+  ctx: StepContext<"nextStartWaived">,
+  plan: RestartPlan,
+  hasSealed: boolean,
+): Promise<string[]> {
   if (ctx.input.nextStartWaived === true) return ["The test that the new pods can start is waived."];
   const [set, all] = await Promise.all([readStatefulSet(ctx), serverPods(ctx)]);
   const pods = all.filter(({ metadata }) => plan.pods.some(({ name }) => name === metadata?.name));
@@ -230,7 +234,7 @@ function describePlan({ input }: StepContext, plan: RestartPlan, method: UnsealM
 }
 
 async function replacePods(
-  ctx: StepContext,
+  ctx: LeaseContext,
   command: CommandContext,
   plan: RestartPlan,
   io: RestartIo,

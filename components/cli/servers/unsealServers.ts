@@ -19,7 +19,7 @@ import { mayUnsealItself } from "../../server/joining";
 import { isUnsealedByHook } from "../../server/unseal/doubleUnseal";
 import { JOINING_SECONDS } from "../../server/unseal/giveKey";
 import { ensureUnsealed } from "../../server/unseal/unseal";
-import type { CommandContext } from "../commandContext";
+import type { CommandContext, LeaseContext } from "../commandContext";
 import { adviceOf, pendingServers, refusalFor, requireOperable, sealStatusIn, whyUnread } from "./unsealPlan";
 
 const POLL_MS = 500;
@@ -33,7 +33,7 @@ export const UNSEAL_KEYS = ["keyFile", "keySecret", "unseal", "tls"] as const;
 export function withServers<T>(
   command: CommandContext,
   facts: StatusFacts,
-  work: (ctx: StepContext) => Promise<T>,
+  work: (ctx: LeaseContext) => Promise<T>,
 ): Promise<T> {
   const lease = valueOr(facts.lease, undefined);
   if (

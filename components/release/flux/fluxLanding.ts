@@ -94,7 +94,7 @@ async function runningResourceSet({ kube }: StepContext, release: Release): Prom
   return set === undefined || isDisabled(set) ? undefined : applier.path;
 }
 
-async function comparison(ctx: StepContext, release: Release): Promise<Comparison> {
+async function comparison(ctx: StepContext<"git">, release: Release): Promise<Comparison> {
   const managersOf = (path: readonly string[]) =>
     ownersOf(helmReleaseIn(release), ["spec", "values", ...path]);
   const others = (path: readonly string[]) =>

@@ -43,7 +43,7 @@ import { pathOf, VALUES } from "../../chart/values";
  * values are restored (F69).
  */
 export async function resumeFromGit(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   release: HelmRelease,
   before: PauseRecord,
 ): Promise<void> {
@@ -102,7 +102,7 @@ async function restoreReleaseSettings(
  * the Kustomization does not apply Git.
  */
 async function resumeOwner(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   path: string,
   before: BeforePause | undefined,
   release: HelmRelease,

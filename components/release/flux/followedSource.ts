@@ -42,7 +42,7 @@ export const STAYS_PAUSED = "Flux stays paused until Git has the new Helm values
  * @throws NotMerged if Git still has the old Helm values
  */
 export async function whySourceIsOutdated(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   release: Release,
   checkout: GitValues,
 ): Promise<string | undefined> {
@@ -92,7 +92,7 @@ export async function assertNewRevision(
 }
 
 /** Returns true if the checkout shows what the Kustomization at `path` applies, because its source names a commit. */
-export async function isSourceReadable({ kube, input }: StepContext, path: string): Promise<boolean> {
+export async function isSourceReadable({ kube, input }: StepContext<"git">, path: string): Promise<boolean> {
   const ref = sourceOf(await kube.get<Kustomization>(path), namespaceOf(path));
   if (ref === undefined || input.git === undefined) return false;
   const source = await findSource(kube, ref);
@@ -159,7 +159,7 @@ export async function refreshSource(ctx: StepContext, ref: SourceRef): Promise<F
 async function waitForReplicasVariable(
   ctx: StepContext,
   path: string,
-  git: NonNullable<StepContext["input"]["git"]>,
+  git: NonNullable<StepContext<"git">["input"]["git"]>,
 ): Promise<string | undefined> {
   if (git.variables === undefined) return undefined;
   const wanted = String(ctx.input.replicas);
@@ -265,7 +265,7 @@ async function variableMaps(
  * read.
  */
 export async function readFluxVariables(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   owner: Kustomization,
   namespace: string,
 ): Promise<ClusterVariables> {

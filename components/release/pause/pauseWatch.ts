@@ -7,6 +7,7 @@ import { isOwner, pauseBroken, resumedBySomebody, writersOf, writerOf } from "./
 import { Refused, type StepContext, type Obstacle } from "../../run/step";
 import { withAbortableWaits } from "../../run/waitGuard";
 import { underLease } from "../../access/underLease";
+import type { InputField } from "../../run/stepInput";
 
 /** The polling interval for the objects that are not watched: the CronJobs and Helm's revisions. */
 const POLL_INTERVAL_MS = 5_000;
@@ -29,9 +30,9 @@ export type StillPaused = () => Promise<void>;
  * writing or restoring anything on the basis of outdated information.
  * @throws Refused that names who ended the pause (hazard F53)
  */
-export async function whilePaused<T>(
-  ctx: StepContext,
-  work: (watched: StepContext, stillPaused: StillPaused) => Promise<T>,
+export async function whilePaused<T, Reads extends InputField = never>(
+  ctx: StepContext<Reads>,
+  work: (watched: StepContext<Reads>, stillPaused: StillPaused) => Promise<T>,
   pollIntervalMs = POLL_INTERVAL_MS,
 ): Promise<T> {
   const [ended, broken] = [new AbortController(), new AbortController()];
@@ -59,7 +60,11 @@ export async function whilePaused<T>(
  * Returns a step context whose waits are aborted when the pause is broken, and which checks the pause
  * together with the Lease before each write.
  */
-function watchedContext(ctx: StepContext, broken: AbortSignal, stillPaused: StillPaused): StepContext {
+function watchedContext<Reads extends InputField>(
+  ctx: StepContext<Reads>,
+  broken: AbortSignal,
+  stillPaused: StillPaused,
+): StepContext<Reads> {
   const lease = {
     holder: ctx.lease.holder,
     value: ctx.lease.value,

@@ -42,6 +42,7 @@ export async function raftValuesToApply(
 /**
  * Shows the user which Helm values to change in their own deployment tool.
  * @param change "set" to add the values; "undo" to restore the values from before the migration
+ * @param valuesFile the file into which the values are also written
  * @throws Refused if `valuesFile` cannot be written (F65)
  */
 export async function showValues(
@@ -49,6 +50,7 @@ export async function showValues(
   state: string,
   change: "set" | "undo",
   values: object,
+  valuesFile?: string,
 ): Promise<void> {
   const { namespace, release } = ctx.input;
   const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
@@ -63,7 +65,9 @@ export async function showValues(
   const wrapper = await findWrapper(ctx, set, application);
   ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, [
     ...shownValues(values, wrapper),
-    ...(change === "set" ? await writtenValues(ctx, values, wrapper) : []),
+    ...(change === "set" && valuesFile !== undefined
+      ? await writtenValues(ctx, valuesFile, values, wrapper)
+      : []),
     ...conditions(wrapper, application),
   ]);
   // Record in the journal when the step began to wait for the user.
@@ -102,19 +106,19 @@ function shownValues(values: object, wrapper: Wrapper | undefined): RemedyPart[]
 }
 
 /**
- * Writes the values to `valuesFile`, if the step has one. The file always contains the values for Raft, too,
+ * Writes the values to `valuesFile`. The file always contains the values for Raft, too,
  * because a tool that read only a later change from it would return the server to file storage.
  */
 async function writtenValues(
   { kube, input }: StepContext,
+  valuesFile: string,
   values: object,
   wrapper: Wrapper | undefined,
 ): Promise<RemedyPart[]> {
-  if (input.valuesFile === undefined) return [];
   const all = merged(layerOf(await kube.find(layerPath(input.namespace, "raft"))), { ...values });
-  const warnings = writeValuesFile(input.valuesFile, toYaml(all, wrapper));
+  const warnings = writeValuesFile(valuesFile, toYaml(all, wrapper));
   return [
-    `All values that the migration needs so far are in the file "${input.valuesFile}".`,
+    `All values that the migration needs so far are in the file "${valuesFile}".`,
     ...warnings.map(snippetOf),
   ];
 }

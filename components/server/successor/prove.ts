@@ -15,13 +15,17 @@ import { examineSuccessor } from "./examine";
 import { combine, summarize, type Findings } from "./findings";
 import { runStartTests } from "./startTest";
 import { nodeIdPatch } from "../../chart/raftRendering";
+import type { NextPodFields } from "../../run/stepInput";
 
 /**
  * Proves the next pod of each of these servers, which are replaced one at a time. A server that is sealed or down is
  * left out, because a new pod may be its only cure.
  * @throws Refused (F59, F117)
  */
-export async function proveSuccessors(ctx: StepContext, pods: readonly string[]): Promise<void> {
+export async function proveSuccessors(
+  ctx: StepContext<NextPodFields>,
+  pods: readonly string[],
+): Promise<void> {
   const storages = await Promise.all(pods.map((pod) => openStorageOf(ctx, pod)));
   const working = pods.filter((_, n) => storages[n] !== undefined);
   if (working.length > 0) await prove(ctx, await readStatefulSet(ctx), working);
@@ -31,7 +35,10 @@ export async function proveSuccessors(ctx: StepContext, pods: readonly string[])
  * Proves the first server's next pod for a stop of all servers, unless OpenBao is not available anyway.
  * @throws Refused (F59, F117)
  */
-export async function proveSoleSuccessor(ctx: StepContext, purpose: "cutover" | "rollback"): Promise<void> {
+export async function proveSoleSuccessor(
+  ctx: StepContext<NextPodFields>,
+  purpose: "cutover" | "rollback",
+): Promise<void> {
   const first = `${ctx.input.release}-0`;
   const [set, storage] = await Promise.all([readStatefulSet(ctx), openStorageOf(ctx, first)]);
   if (storage === undefined && (set.spec?.replicas ?? 0) <= 1) return;
@@ -49,7 +56,7 @@ async function openStorageOf(ctx: StepContext, pod: string): Promise<string | un
 
 /** @param alsoStopped the servers that are stopped at the same time */
 async function prove(
-  ctx: StepContext,
+  ctx: StepContext<NextPodFields>,
   live: V1StatefulSet,
   pods: readonly string[],
   alsoStopped: readonly string[] = [],

@@ -17,7 +17,9 @@ import { tryPod } from "./startTest";
 import { buildTestPod, placeOfNewPod } from "./testPod";
 
 /** @throws Refused if a follower's pod would not start (I42) */
-export async function proveFollowers(ctx: StepContext): Promise<void> {
+export async function proveFollowers(
+  ctx: StepContext<"nextStartWaived" | "followerNodesWaived">,
+): Promise<void> {
   const { kube, input } = ctx;
   if (input.replicas === 1 || input.nextStartWaived === true || input.followerNodesWaived === true) return;
   const set = withoutCopyContainer(await readStatefulSet(ctx));

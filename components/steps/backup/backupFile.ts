@@ -36,11 +36,14 @@ declare module "../../cluster/stepFacts" {
 
 const PORT = 18_210;
 
-export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
+const READS = ["backupFile"] as const;
+
+export const backupFile: Step<"backup-file", typeof READS, Facts<"backup-file">> = {
   id: "backup-file",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"backup-file">> {
-    const observation = await observeBackupFile(ctx, "backup-file");
+    const observation = await observeBackupFile(ctx, "backup-file", ctx.input.backupFile);
     if (observation.state !== "todo") return observation;
     const current = await readServerState(ctx);
     if (!current.isMigrated) {
@@ -59,7 +62,7 @@ export const backupFile: Step<"backup-file", Facts<"backup-file">> = {
     const { entries, manifest } = copy?.observed ?? {};
     if (manifest === undefined)
       throw new Refused("the journal does not record a backup copy from step file-copy", "F72");
-    const facts = await writeBackupFile(ctx, async (draft) => {
+    const facts = await writeBackupFile(ctx, ctx.input.backupFile, async (draft) => {
       try {
         await fetchCopy(ctx, draft);
         const problem = await archiveProblem(draft, manifest);

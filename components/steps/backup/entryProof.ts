@@ -29,7 +29,7 @@ export class EntryProver {
   private readonly unopened = new Set<string>();
 
   constructor(
-    private readonly ctx: StepContext,
+    private readonly ctx: StepContext<"accepted" | "namesFile">,
     private readonly mounts: readonly Mount[],
   ) {}
 

@@ -25,8 +25,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const fileCopy: Step<"file-copy", Facts<"file-copy">> = {
+export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
   id: "file-copy",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"file-copy">> {
     const current = await readServerState(ctx);

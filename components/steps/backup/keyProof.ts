@@ -37,8 +37,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const keyProof: Step<"key-proof", Facts<"key-proof">> = {
+export const keyProof: Step<"key-proof", [], Facts<"key-proof">> = {
   id: "key-proof",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"key-proof">> {
     const current = await readServerState(ctx);

@@ -27,7 +27,7 @@ const ASK_FOR_NAMES = [
  * That is only a suspicion, which the control has to decide. Without one, the key holders are spared an unseal round.
  */
 export async function differsFromLiveServer(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   before: Inventory,
   migrated: Inventory,
   allowed: CompareOptions,
@@ -45,7 +45,7 @@ export async function differsFromLiveServer(
  * @returns the ids of the first such items
  */
 export async function warnOfRestart(
-  ctx: StepContext,
+  ctx: StepContext<"strict" | "namesFile">,
   before: Inventory,
   control: Inventory,
   allowed: CompareOptions,
@@ -72,7 +72,11 @@ export async function warnOfRestart(
   return ids.slice(0, MOST_RECORDED_IDS);
 }
 
-export function writeRestartNames(ctx: StepContext, { entries }: Inventory, ids: readonly string[]): void {
+export function writeRestartNames(
+  ctx: StepContext<"namesFile">,
+  { entries }: Inventory,
+  ids: readonly string[],
+): void {
   const wanted = new Set(ids);
   writeNames(ctx, () =>
     entries
@@ -83,7 +87,7 @@ export function writeRestartNames(ctx: StepContext, { entries }: Inventory, ids:
 
 /** Returns the listed items that differ on the copy, although the live server still has them as they were listed. */
 async function unexplainedDifferences(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   before: Inventory,
   copy: Inventory,
   allowed: CompareOptions,

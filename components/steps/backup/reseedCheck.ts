@@ -19,8 +19,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const reseedCheck: Step<"reseed-check", Facts<"reseed-check">> = {
+const READS = ["reseed"] as const;
+
+export const reseedCheck: Step<"reseed-check", typeof READS, Facts<"reseed-check">> = {
   id: "reseed-check",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"reseed-check">> {
     const done = await ctx.journal.done(ctx.input.step);

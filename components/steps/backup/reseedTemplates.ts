@@ -11,7 +11,7 @@ import { OUR_LABELS } from "../../cluster/fieldOwners";
 /** The annotation that records the UID of the Job from which a copy was made. */
 const ORIGINAL = "openbao-raft-migration/original";
 
-export type ReseedJob = NonNullable<StepContext["input"]["reseed"]>["jobs"][number];
+export type ReseedJob = NonNullable<StepContext<"reseed">["input"]["reseed"]>["jobs"][number];
 
 /**
  * Returns the name of a Job's copy. It fits the limit of 63 characters, because the config allows at most 52
@@ -25,7 +25,7 @@ export function copyName(job: string): string {
  * Creates or updates a suspended copy of each of the user's Jobs that will fill the new, empty store.
  * @throws Refused if neither the Job nor a copy of it exists
  */
-export async function keepTemplates(ctx: StepContext): Promise<void> {
+export async function keepTemplates(ctx: StepContext<"reseed">): Promise<void> {
   const wanted = configuredJobs(ctx);
   if (wanted.length === 0) return;
   const existing = await ctx.kube.list<V1Job & KubeObject>(jobsPath(ctx));
@@ -50,7 +50,7 @@ export async function keepTemplates(ctx: StepContext): Promise<void> {
 }
 
 /** Removes the suspended copies of the user's Jobs, once those Jobs have filled the new store. */
-export async function removeTemplates(ctx: StepContext): Promise<void> {
+export async function removeTemplates(ctx: StepContext<"reseed">): Promise<void> {
   for (const { name } of configuredJobs(ctx)) {
     await removeJob(ctx.kube, ctx.input.namespace, copyName(name));
   }
@@ -95,7 +95,7 @@ function missingTemplateError({ input: { namespace } }: StepContext, { kind, nam
   );
 }
 
-function configuredJobs({ input }: StepContext): readonly ReseedJob[] {
+function configuredJobs({ input }: StepContext<"reseed">): readonly ReseedJob[] {
   return (input.reseed?.jobs ?? []).filter(({ kind }) => kind === "Job");
 }
 

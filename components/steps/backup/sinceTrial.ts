@@ -10,6 +10,7 @@ import { takeInventoryFromPod } from "../inventorySteps";
 import { explainForbidden } from "./entryProof";
 import { warnOfRestart } from "./liveDifferences";
 import { chooseSample, loadLiveInventory, planReading } from "./trialReading";
+import type { ComparisonFields } from "../../run/stepInput";
 
 /**
  * Looks for new entries that would not open on Raft, and adds the digests of the secrets to the inventory, which has only
@@ -18,7 +19,7 @@ import { chooseSample, loadLiveInventory, planReading } from "./trialReading";
  * @throws Refused if an entry does not open
  */
 export function examineSinceTrial(
-  ctx: StepContext,
+  ctx: StepContext<ComparisonFields | "trial">,
   trial: Facts<"trial">,
 ): Promise<Facts<"trial"> | undefined> {
   // A control would cost the key holders an unseal round.
@@ -27,7 +28,7 @@ export function examineSinceTrial(
 
 /** An entry that would not open on Raft is listed by the running server, but cannot be read under the listed name. */
 async function examineLiveServer(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   trial: Facts<"trial">,
 ): Promise<Facts<"trial"> | undefined> {
   if (trial.opened === undefined) return undefined;
@@ -50,7 +51,9 @@ async function newKv1Secrets({ kube, input }: StepContext, { entries }: Inventor
 }
 
 /** Opens the entries of a new copy on file storage, and reads there the secrets that may have changed since the trial. */
-async function examineControl(ctx: StepContext): Promise<Facts<"trial"> | undefined> {
+async function examineControl(
+  ctx: StepContext<ComparisonFields | "trial">,
+): Promise<Facts<"trial"> | undefined> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
   const { options, prover, sampled, allowed } = await planReading(

@@ -42,8 +42,11 @@ declare module "../../cluster/stepFacts" {
 /** Tolerance for a file's modification time, which a file system may round down. */
 const FILE_CLOCK_MS = 2_000;
 
-export const snapshot: Step<"snapshot", Facts<"snapshot">> = {
+const READS = ["snapshot"] as const;
+
+export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
   id: "snapshot",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"snapshot">> {
     const current = await readServerState(ctx);

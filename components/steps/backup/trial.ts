@@ -18,6 +18,7 @@ import {
   Refused,
   type Facts,
   type Step,
+  type ContextOf,
   type StepContext,
   type Observation,
 } from "../../run/step";
@@ -44,6 +45,7 @@ import { expectedRendering } from "../../release/values/raftTarget";
 import { storeFacts } from "../../run/storeFacts";
 import { planConfigTrial, type ConfigTrial } from "../../server/configTrial";
 import { renderedText, rendersRaft } from "../../server/renderedConfig";
+import type { RaftConfigFields } from "../../run/stepInput";
 
 interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, TrialTimes {
   entries: number;
@@ -75,8 +77,21 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const trial: Step<"trial", Facts<"trial">> = {
+const READS = [
+  "volatile",
+  "accepted",
+  "strict",
+  "namesFile",
+  "trial",
+  "performanceMultiplier",
+  "standbyReads",
+  "keepCache",
+] as const;
+type Context = ContextOf<typeof READS>;
+
+export const trial: Step<"trial", typeof READS, Facts<"trial">> = {
   id: "trial",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"trial">> {
     const done = await ctx.journal.done(ctx.input.step);
@@ -120,14 +135,17 @@ export const trial: Step<"trial", Facts<"trial">> = {
 };
 
 /** Pulumi runs the step again once the user has asked for the names, and that needs no new trial. */
-async function nameRecordedChanges(ctx: StepContext, { changedByRestart }: Facts<"trial">): Promise<void> {
+async function nameRecordedChanges(
+  ctx: StepContext<"namesFile">,
+  { changedByRestart }: Facts<"trial">,
+): Promise<void> {
   if (changedByRestart === undefined || ctx.input.namesFile === undefined) return;
   const listing = await loadInventory(ctx.kube, ctx.input.namespace, inventoryLabel(ctx.input.step));
   if (listing !== undefined) writeRestartNames(ctx, listing, changedByRestart);
 }
 
 /** Runs the trial migration while the live server is running, and judges the migrated copy. */
-async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
+async function tryWhileRunning(ctx: Context): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
   const [{ options, prover, sampled, allowed, omitted }, raftConfig] = await Promise.all([
@@ -173,7 +191,7 @@ async function tryWhileRunning(ctx: StepContext): Promise<Facts<"trial">> {
 }
 
 /** Returns undefined if the Helm values for Raft are applied already. Step stop judges what the chart has rendered. */
-async function expectedRaftConfig(ctx: StepContext): Promise<ConfigTrial | undefined> {
+async function expectedRaftConfig(ctx: StepContext<RaftConfigFields>): Promise<ConfigTrial | undefined> {
   const { kube, input, journal } = ctx;
   const [isApplied, rendered, release, entries] = await Promise.all([
     rendersRaft(ctx),
@@ -191,7 +209,7 @@ async function expectedRaftConfig(ctx: StepContext): Promise<ConfigTrial | undef
  * store is the only mount whose data is copied, because no running server can report which other mounts would
  * act on their own.
  */
-export async function tryWhileStopped(ctx: StepContext): Promise<Facts<"trial">> {
+export async function tryWhileStopped(ctx: StepContext<"trial">): Promise<Facts<"trial">> {
   const read = () => Promise.resolve(undefined);
   const needsControl = () => Promise.resolve(false);
   try {

@@ -13,6 +13,7 @@ import { Refused, type StepContext } from "../../run/step";
 import { readServerState } from "../../server/serverState";
 import type { TrialOptions } from "../../server/trialRun";
 import { EntryProver } from "./entryProof";
+import type { ComparisonFields } from "../../run/stepInput";
 
 interface Reading {
   readonly options: Pick<TrialOptions<Inventory>, "quiet" | "node" | "read" | "open" | "unloaded">;
@@ -28,7 +29,7 @@ interface Reading {
 
 /** Decides what a copy of the running server contains, and how it is read. */
 export async function planReading(
-  ctx: StepContext,
+  ctx: StepContext<ComparisonFields>,
   before: Inventory,
   versionsFrom?: Inventory,
 ): Promise<Reading> {
@@ -64,7 +65,7 @@ export async function planReading(
 }
 
 /** Returns the names of the secrets whose values are compared, or undefined if all are. */
-export function chooseSample({ input }: StepContext, listing: Inventory): Set<string> | undefined {
+export function chooseSample({ input }: StepContext<"strict">, listing: Inventory): Set<string> | undefined {
   return input.strict !== true && isLargeStore(listing)
     ? sampleOf(listing.entries.filter(isSecret))
     : undefined;

@@ -18,12 +18,16 @@ import { convergeRelease } from "../convergeRelease";
 import { refuseLosingEdits } from "../editGuard";
 import { askForRaftValues } from "./awaitRaftValues";
 import { replicaValues } from "../../chart/modes";
+import type { RaftConfigFields } from "../../run/stepInput";
 
 /**
  * Has the Helm values for Raft applied, with the settings that the store needs now.
  * @throws Refused if the values could not be applied, unless they have replaced the server's pod (F54)
  */
-export async function applyRaftValues(ctx: StepContext, current: ServerState): Promise<void> {
+export async function applyRaftValues(
+  ctx: StepContext<RaftConfigFields | "discardEdits" | "valuesFile">,
+  current: ServerState,
+): Promise<void> {
   const { kube, input, journal } = ctx;
   const delivery = deliveryOf(input);
   await labelActive(ctx, current, true);
@@ -53,7 +57,7 @@ export async function applyRaftValues(ctx: StepContext, current: ServerState): P
 }
 
 /** Checks and keeps what the values for Raft are about to change. Does nothing once the server's config selects Raft. */
-export async function recordOldObjects(ctx: StepContext): Promise<void> {
+export async function recordOldObjects(ctx: StepContext<"discardEdits">): Promise<void> {
   if (await rendersRaft(ctx)) return;
   await refuseLosingEdits(ctx);
   await rememberObjects(ctx);

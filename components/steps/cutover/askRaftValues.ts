@@ -22,8 +22,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const askRaftValues: Step<"ask-raft-values"> = {
+const READS = ["discardEdits", "valuesFile"] as const;
+
+export const askRaftValues: Step<"ask-raft-values", typeof READS> = {
   id: "ask-raft-values",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"ask-raft-values">> {

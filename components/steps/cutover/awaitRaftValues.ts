@@ -19,10 +19,16 @@ const REFRESH_SECONDS = 3;
  * Does nothing if the values are applied.
  * @throws Refused if the user has applied them, and a post-renderer has overridden them (F102)
  */
-export async function askForRaftValues(ctx: StepContext): Promise<void> {
+export async function askForRaftValues(ctx: StepContext<"valuesFile">): Promise<void> {
   if ((await describeMissingValues(ctx)) === undefined) return;
   const why = "OpenBao is available on file storage, and stays available until its data is migrated.";
-  await showValues(ctx, why, "set", await raftValuesToApply(ctx.kube, ctx.input.namespace));
+  await showValues(
+    ctx,
+    why,
+    "set",
+    await raftValuesToApply(ctx.kube, ctx.input.namespace),
+    ctx.input.valuesFile,
+  );
   const what = "your deployment tool to apply the Helm values for Raft";
   let labelledUid = (await readServerState(ctx)).pod0?.metadata?.uid;
   let isRefreshDue = startTimeLimit(REFRESH_SECONDS);

@@ -60,8 +60,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const carry: Step<"carry", Facts<"carry">> = {
+const READS = ["trial"] as const;
+
+export const carry: Step<"carry", typeof READS, Facts<"carry">> = {
   id: "carry",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"carry">> {

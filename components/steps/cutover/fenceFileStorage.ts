@@ -16,8 +16,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const fenceFileStorage: Step<"fence-file-storage", Facts<"fence-file-storage">> = {
+export const fenceFileStorage: Step<"fence-file-storage", [], Facts<"fence-file-storage">> = {
   id: "fence-file-storage",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"fence-file-storage">> {
     const done = await ctx.journal.done("fence-file-storage");

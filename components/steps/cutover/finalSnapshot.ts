@@ -39,8 +39,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const finalSnapshot: Step<"final-snapshot", Facts<"final-snapshot">> = {
+const READS = ["snapshot"] as const;
+
+export const finalSnapshot: Step<"final-snapshot", typeof READS, Facts<"final-snapshot">> = {
   id: "final-snapshot",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"final-snapshot">> {
@@ -86,7 +89,7 @@ function isOnThisMachine({ observed }: JournalEntry<"final-snapshot">): boolean 
  * the last one is on another machine, or if somebody has started the old server since. In both cases only the
  * stopped store has all the data.
  */
-export async function snapshotAgain(ctx: StepContext): Promise<void> {
+export async function snapshotAgain(ctx: StepContext<"snapshot">): Promise<void> {
   ctx.log("the last snapshot is not on this machine or out of date, so it is taken again");
   const observed = await snapshotStopped(ctx);
   await ctx.journal.append({ step: "final-snapshot", beat: "done", observed });
@@ -96,7 +99,7 @@ export async function snapshotAgain(ctx: StepContext): Promise<void> {
  * Takes the snapshot of the stopped store.
  * @throws Refused if the server is running
  */
-async function snapshotStopped(ctx: StepContext): Promise<Facts<"final-snapshot">> {
+async function snapshotStopped(ctx: StepContext<"snapshot">): Promise<Facts<"final-snapshot">> {
   const current = await readServerState(ctx);
   if (isStarted(current)) throw new Refused(stillRunningMessage(ctx), "F22", stopServerRemedy(ctx));
   const { nodeId, address } = (await recordedSnapshot(ctx))?.observed ?? {};

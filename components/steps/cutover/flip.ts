@@ -25,8 +25,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const flip: Step<"flip"> = {
+const READS = ["trial"] as const;
+
+export const flip: Step<"flip", typeof READS> = {
   id: "flip",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"flip">> {

@@ -47,8 +47,11 @@ const STEPS = ["git-keys", "git-keys-land"] as const;
 const NOT_COMPARED =
   "encrypted for its recipients; not compared with the key Secret, because none of your age identities can decrypt it";
 
-export const gitKeys: Step<"git-keys", KeyCopyComparison> = {
+const READS = ["git"] as const;
+
+export const gitKeys: Step<"git-keys", typeof READS, KeyCopyComparison> = {
   id: "git-keys",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"git-keys">> {
     const live = await liveKeys(ctx);
@@ -98,12 +101,12 @@ export const gitKeys: Step<"git-keys", KeyCopyComparison> = {
  * Reads the encrypted copy of the keys in Git after this migration has created new keys. The file may be
  * missing, contain the old store's keys, or contain the new keys already.
  */
-async function copyAfterInit(ctx: StepContext, live: Keys): Promise<KeyCopyComparison> {
+async function copyAfterInit(ctx: StepContext<"git">, live: Keys): Promise<KeyCopyComparison> {
   const old = await oldKeys(ctx);
   return convertLandRefusal("H6", () => readSopsKeyFile(keyFilePlace(ctx), live, old));
 }
 
-async function writeOnce(ctx: StepContext): Promise<KeyCopyComparison> {
+async function writeOnce(ctx: StepContext<"git">): Promise<KeyCopyComparison> {
   const live = await liveKeys(ctx);
   const copy = await copyAfterInit(ctx, live);
   if (await isWritten(ctx, copy, live)) return copy;
@@ -123,7 +126,7 @@ async function writeOnce(ctx: StepContext): Promise<KeyCopyComparison> {
  * nothing in this case.
  */
 function observeUnchangedKeys(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   copy: KeyCopyComparison,
   live: Keys,
 ): Observation<"git-keys"> {
@@ -135,13 +138,13 @@ function observeUnchangedKeys(
   return { state: "done", observed: factsOf(ctx, copy, live) };
 }
 
-function differentKeysRefusal(ctx: StepContext): Observation<"git-keys"> {
+function differentKeysRefusal(ctx: StepContext<"git">): Observation<"git-keys"> {
   const { file, secret } = keyFilePlace(ctx);
   const why = `"${file}" in Git has other keys than Secret "${secret.name}". If that file is applied, the right keys may be overwritten. Find out which of the two unseals the store (step key-proof tests the Secret), and copy its keys into the other`;
   return { state: "refuse", hazard: "H6", why };
 }
 
-function factsOf(ctx: StepContext, copy: KeyCopyComparison, live: Keys): Facts<"git-keys"> {
+function factsOf(ctx: StepContext<"git">, copy: KeyCopyComparison, live: Keys): Facts<"git-keys"> {
   const compared = copy.state === "same";
   const { file, branch } = keyFilePlace(ctx);
   if (!compared) ctx.log(`${file}: ${NOT_COMPARED}`);
@@ -160,7 +163,7 @@ function factsOf(ctx: StepContext, copy: KeyCopyComparison, live: Keys): Facts<"
  * counts if the journal shows that this migration wrote it for these keys.
  */
 async function isWritten(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   { state, sha256 = "" }: KeyCopyComparison,
   live: Keys,
 ): Promise<boolean> {
@@ -183,7 +186,7 @@ async function notedDigests(ctx: StepContext, liveFingerprint: string) {
   return { noted: digests(true), outdated: digests(false) };
 }
 
-function fingerprint(ctx: StepContext, { unsealKey }: Keys): string {
+function fingerprint(ctx: StepContext<"git">, { unsealKey }: Keys): string {
   return keyFingerprint(unsealKey, `git ${keyFilePlace(ctx).file}`) ?? "none";
 }
 
@@ -204,7 +207,7 @@ async function oldKeys(ctx: StepContext): Promise<KeySecretContent | undefined> 
   return await readKeySecret(ctx.kube, namespace, { ...keySecret, name });
 }
 
-function keyFilePlace(ctx: StepContext): SopsKeyPlace {
+function keyFilePlace(ctx: StepContext<"git">): SopsKeyPlace {
   const { git, namespace, keySecret } = ctx.input;
   if (git?.keySecret === undefined)
     throw new Refused('the config names no file for the keys; set "openbao-migration:git.keySecret"', "F62");

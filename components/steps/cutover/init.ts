@@ -39,6 +39,7 @@ declare module "../../cluster/stepFacts" {
 
 export const init: Step<"init"> = {
   id: "init",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"init">> {

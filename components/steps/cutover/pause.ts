@@ -25,8 +25,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const pause: Step<"pause"> = {
+const READS = ["nextPodWaived", "nextStartWaived", "followerNodesWaived", "discardEdits"] as const;
+
+export const pause: Step<"pause", typeof READS> = {
   id: "pause",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"pause">> {
     if (await hasResumed(ctx)) {
@@ -39,7 +42,13 @@ export const pause: Step<"pause"> = {
     // Do not suspend the release of a migration that has completed. Its records of OpenBao's content (the
     // inventories) were removed when it was made permanent, so the run could never reach the step that
     // resumes the release.
-    if (ctx.input.method.fromFileStorage && !midway && isMigrated && wantsRaft(release) && !isMarked(release)) {
+    if (
+      ctx.input.method.fromFileStorage &&
+      !midway &&
+      isMigrated &&
+      wantsRaft(release) &&
+      !isMarked(release)
+    ) {
       return {
         state: "refuse",
         hazard: "F5",

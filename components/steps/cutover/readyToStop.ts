@@ -32,7 +32,10 @@ const UPLOAD_FACTOR = 2;
  * @param node the node of openbao-0
  * @throws Refused (F14, F26, F28, F29, F65, I18)
  */
-export async function refuseUnready(ctx: StepContext, node: string | undefined): Promise<void> {
+export async function refuseUnready(
+  ctx: StepContext<"snapshot" | "discardEdits">,
+  node: string | undefined,
+): Promise<void> {
   const { method } = ctx.input;
   if (!method.startsEmpty) return;
   await refuseLosingEdits(ctx);

@@ -25,7 +25,7 @@ export async function mayHaveServed(ctx: StepContext, current: ServerState): Pro
  * replicas.
  * @throws Refused if both the file storage and the Raft store were written to
  */
-export async function repeatMigrateJob(ctx: StepContext): Promise<void> {
+export async function repeatMigrateJob(ctx: StepContext<"trial">): Promise<void> {
   ctx.log(
     `${ctx.input.release}-0 may have served clients from the file storage after the data was copied to Raft. The program stops the server and copies the data again`,
   );

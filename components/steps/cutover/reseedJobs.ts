@@ -46,8 +46,11 @@ declare module "../../cluster/stepFacts" {
  */
 const STORE = "openbao-raft-migration/store";
 
-export const reseedJobs: Step<"reseed-jobs"> = {
+const READS = ["reseed"] as const;
+
+export const reseedJobs: Step<"reseed-jobs", typeof READS> = {
   id: "reseed-jobs",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"reseed-jobs">> {
@@ -79,7 +82,7 @@ export const reseedJobs: Step<"reseed-jobs"> = {
  * since the last run. A Job that has run is not repeated even if its index has changed, because clients may
  * have changed what it created.
  */
-async function pendingJobs(ctx: StepContext): Promise<(readonly [at: number, job: ReseedJob])[]> {
+async function pendingJobs(ctx: StepContext<"reseed">): Promise<(readonly [at: number, job: ReseedJob])[]> {
   const done = (await ctx.journal.entries()).filter(isEntryOf("reseed-jobs", "done"));
   const ran = done.flatMap(({ observed: { jobs } }) => (typeof jobs === "object" ? jobs : []));
   return [...(ctx.input.reseed?.jobs ?? []).entries()].filter(([, { name }]) => !ran.includes(name));

@@ -55,8 +55,11 @@ const AFTER_FAILURE_SECONDS = 30;
  */
 const READ_TIMEOUT_MS = 29_000;
 
-export const restore: Step<"restore"> = {
+const READS = ["snapshot"] as const;
+
+export const restore: Step<"restore", typeof READS> = {
   id: "restore",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"restore">> {
@@ -170,7 +173,7 @@ async function refuseOtherSnapshot(ctx: StepContext, noted: { file: string; sha2
  * Takes the snapshot of the old Raft store again, from the folder of the volume to which that store was
  * moved. The new server uses the same volume, so it is stopped in the meantime (F28).
  */
-async function retakeSnapshot(ctx: StepContext): Promise<void> {
+async function retakeSnapshot(ctx: StepContext<"snapshot">): Promise<void> {
   await stopServer(ctx);
   await snapshotAgain(ctx);
   await startIfStopped(ctx, restore);

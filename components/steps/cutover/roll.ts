@@ -20,8 +20,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const roll: Step<"roll"> = {
+const READS = ["trial", "nextPodWaived", "nextStartWaived"] as const;
+
+export const roll: Step<"roll", typeof READS> = {
   id: "roll",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"roll">> {
@@ -95,7 +98,7 @@ async function isStoppedByLaterStep(ctx: StepContext, { statefulSet }: ServerSta
  * Starts the server on Raft. In a migration from file storage, the Job that copies the data runs first, and
  * checks that the Raft store is complete and up to date.
  */
-async function start(ctx: StepContext): Promise<void> {
+async function start(ctx: StepContext<"trial">): Promise<void> {
   if (ctx.input.method.fromFileStorage) await repeatMigrateJob(ctx);
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 1);
 }

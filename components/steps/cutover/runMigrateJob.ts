@@ -115,7 +115,7 @@ To go back without the program, follow "By hand" in its ${docsPath("rollback.md"
  * StatefulSet's generation from before the Job, so that a later step can detect whether the server was
  * started since.
  */
-export async function runMigrateJob(ctx: StepContext): Promise<JobResult> {
+export async function runMigrateJob(ctx: StepContext<"trial">): Promise<JobResult> {
   await removeCopyContainer(ctx);
   const [{ statefulSet }, job] = await Promise.all([readServerState(ctx), migrateJob(ctx)]);
   const { generation } = statefulSet.metadata ?? {};

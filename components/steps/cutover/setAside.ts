@@ -24,8 +24,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const setAside: Step<"set-aside", Facts<"set-aside">> = {
+const READS = ["snapshot"] as const;
+
+export const setAside: Step<"set-aside", typeof READS, Facts<"set-aside">> = {
   id: "set-aside",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"set-aside">> {

@@ -17,7 +17,7 @@ import { otherWriters } from "../../server/otherWriters";
 import { isLeftResumed, refuseObstacle } from "../../release/applyRelease";
 import { isPaused, pauseBroken } from "../../release/pause/pauseRecord";
 import { outageSteps, preStopSteps } from "../../run/plan";
-import { actAndRecord } from "../runStep";
+import { repeatStep } from "../runStep";
 import { lostNodeRemedy, serverPods, waitUntilGone, waitUntilStopped } from "../../server/serverPods";
 import { applyRaftValues, isGoingDown } from "./applyRaftValues";
 import { withdrawAfter } from "./withdrawRaftValues";
@@ -25,7 +25,14 @@ import { failureTexts, migrateJob } from "./runMigrateJob";
 import { refuseUnsuitableConfig } from "./suitableConfig";
 import { refuseUntriedConfig } from "./triedConfig";
 import { refuseUnready } from "./readyToStop";
-import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
+import {
+  type AnyContext,
+  type Step,
+  type StepContext,
+  type Facts,
+  type Observation,
+  FORGET_STEPS,
+} from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
 import { isBlockedByGuard } from "../../server/volumeGuard";
 import { rendersRaft } from "../../server/renderedConfig";
@@ -40,6 +47,7 @@ import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stepTitle } from "../../run/stepTitles";
 import { replacePod, stopAllServers, stopPods } from "../../server/podControl";
+import type { NextPodFields, RaftConfigFields } from "../../run/stepInput";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -54,8 +62,20 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const stop: Step<"stop", Facts<"stop"> | void> = {
+const READS = [
+  "snapshot",
+  "nextPodWaived",
+  "nextStartWaived",
+  "discardEdits",
+  "valuesFile",
+  "performanceMultiplier",
+  "standbyReads",
+  "keepCache",
+] as const;
+
+export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
   id: "stop",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"stop">> {
@@ -163,6 +183,7 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
 
   recover: withdrawAfter,
 
+  repeats: (method) => preStopSteps(method).map(({ script }) => loadStep(script)),
   next: (method) => outageSteps(method).map(({ script }) => loadStep(script)),
 };
 
@@ -171,7 +192,10 @@ export const stop: Step<"stop", Facts<"stop"> | void> = {
  * Raft, and adds the init container that will copy the data.
  * @returns false if the pod cannot have that container
  */
-async function prepareCopy(ctx: StepContext, current: ServerState): Promise<boolean> {
+async function prepareCopy(
+  ctx: StepContext<NextPodFields | RaftConfigFields | "discardEdits" | "valuesFile">,
+  current: ServerState,
+): Promise<boolean> {
   await applyRaftValues(ctx, current);
   if (await staysAvailable(ctx)) {
     await refuseOverriddenValues(ctx);
@@ -199,7 +223,10 @@ async function staysAvailable(ctx: StepContext): Promise<boolean> {
 }
 
 /** Deletes the old server's pod, which is the one request that begins the outage, and waits until it is gone. */
-async function restartServer(ctx: StepContext, oldUid: string | undefined): Promise<Facts<"stop">> {
+async function restartServer(
+  ctx: StepContext<NextPodFields>,
+  oldUid: string | undefined,
+): Promise<Facts<"stop">> {
   const name = `${ctx.input.release}-0`;
   const { pod0 } = await readServerState(ctx);
   const begin = (): Promise<void> => beginOutage(ctx, "cluster");
@@ -235,6 +262,7 @@ async function repeatPreStopSteps(ctx: StepContext): Promise<void> {
     isStale ||= done.holder !== ctx.lease.holder;
     if (!isStale) continue;
     ctx.log(`the step "${stepTitle(record.id)}" was done by an earlier run, and is repeated`);
-    await actAndRecord(loadStep(record.script), { ...ctx, input: { ...ctx.input, step: record.id } });
+    // The input of this process also has the fields of the steps that `repeats` returns.
+    await repeatStep(ctx as AnyContext, loadStep(record.script), record.id);
   }
 }

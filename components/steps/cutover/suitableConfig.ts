@@ -9,7 +9,7 @@ import { serverConfig } from "../../server/renderedConfig";
 const NEXT_RUN = "The next run of this stage puts that setting into the Helm values.";
 
 /** @throws Refused if the rendered config lacks a setting that the store needs (I13, F118) */
-export async function refuseUnsuitableConfig(ctx: StepContext): Promise<void> {
+export async function refuseUnsuitableConfig(ctx: StepContext<"keepCache">): Promise<void> {
   const [config, journal] = await Promise.all([serverConfig(ctx), ctx.journal.entries()]);
   const { largestFile = 0, cachesTransitKeys = false } = storeFacts(journal);
   const { maxEntrySize = DEFAULT_MAX_ENTRY_BYTES } = deployedOptions(config);

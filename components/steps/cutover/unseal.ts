@@ -29,6 +29,7 @@ declare module "../../cluster/stepFacts" {
 
 export const unseal: Step<"unseal-0"> = {
   id: "unseal-0",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"unseal-0">> {

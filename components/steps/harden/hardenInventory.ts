@@ -5,6 +5,7 @@ import { loadInventory, saveInventory } from "../../openbao/inventory/inventoryS
 import { type Step, type StepContext, type Facts, type Observation, FORGET_STEPS } from "../../run/step";
 import { readServerState, podNames } from "../../server/serverState";
 import { takeInventoryFromLeader } from "../inventorySteps";
+import { repeatStep } from "../runStep";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -18,8 +19,11 @@ declare module "../../cluster/stepFacts" {
 export const HARDEN = "harden";
 const ID = `inventory-${HARDEN}`;
 
-export const hardenInventory: Step<"inventory-harden"> = {
+const READS = ["strict"] as const;
+
+export const hardenInventory: Step<"inventory-harden", typeof READS> = {
   id: ID,
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"inventory-harden">> {
     const done = await ctx.journal.done(ID);
@@ -47,10 +51,9 @@ export const hardenInventory: Step<"inventory-harden"> = {
  * entries that clients have deleted since would count as lost. Call this only before the unseal method
  * changes: a later inventory would hide an entry that stage harden itself has lost.
  */
-export async function renewInventory(ctx: StepContext): Promise<void> {
+export async function renewInventory(ctx: StepContext<"strict">): Promise<void> {
   const done = await ctx.journal.done(ID);
   if (done === undefined || done.holder === ctx.lease.holder) return;
   ctx.log("taking a new inventory of OpenBao's content, because the stored one is from an earlier run");
-  await hardenInventory.act(ctx);
-  await ctx.journal.append({ step: ID, beat: "done", observed: await hardenInventory.verify(ctx) });
+  await repeatStep(ctx, hardenInventory);
 }

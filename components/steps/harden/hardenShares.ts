@@ -31,8 +31,11 @@ declare module "../../cluster/stepFacts" {
 /** The delay between two polls. It is long, because the key holders type their shares by hand. */
 const POLL_MS = 1000;
 
-export const hardenShares: Step<"harden-shares"> = {
+const READS = ["strict", "harden"] as const;
+
+export const hardenShares: Step<"harden-shares", typeof READS> = {
   id: "harden-shares",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"harden-shares">> {
     const counts = await readShareCounts(ctx);
@@ -91,7 +94,7 @@ async function readShareCounts(ctx: StepContext): Promise<Shares> {
   return { shares, needed: threshold };
 }
 
-function isWanted({ input }: StepContext, { shares, needed }: Shares): boolean {
+function isWanted({ input }: StepContext<"harden">, { shares, needed }: Shares): boolean {
   const wanted = input.harden?.shares;
   return wanted?.pgpKeys.length === shares && wanted.needed === needed;
 }
@@ -100,7 +103,7 @@ function isWanted({ input }: StepContext, { shares, needed }: Shares): boolean {
  * Returns true if the numbers of shares have changed since the step began, or if it has handed out new
  * shares. The wanted numbers alone do not show a new key, because the old key may have had them, too.
  */
-async function wasKeyReplaced(ctx: StepContext): Promise<boolean> {
+async function wasKeyReplaced(ctx: StepContext<"harden">): Promise<boolean> {
   const starts = (await ctx.journal.entries()).filter(isEntryOf("harden-shares", "act"));
   if (starts.some(({ observed: { shares = 0, needed = 0 } }) => !isWanted(ctx, { shares, needed })))
     return true;
@@ -184,7 +187,7 @@ interface Wanted {
  * Reads the key holders' PGP keys and the other settings of `harden.shares`.
  * @throws Refused if a PGP key has become unusable since the preview
  */
-function readWantedShares({ input }: StepContext): Wanted {
+function readWantedShares({ input }: StepContext<"harden">): Wanted {
   const { pgpKeys, needed, file } = input.harden!.shares!;
   const { keys, faults } = readPgpKeys(pgpKeys);
   const [fault] = faults;

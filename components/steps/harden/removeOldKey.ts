@@ -29,8 +29,11 @@ interface SecretWithKey extends KubeObject {
 /** `kubectl apply` stores a copy of the whole Secret in this annotation, including the keys. */
 const LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration";
 
-export const removeOldKey: Step<"remove-old-key"> = {
+const READS = ["harden"] as const;
+
+export const removeOldKey: Step<"remove-old-key", typeof READS> = {
   id: "remove-old-key",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"remove-old-key">> {
     const holders = (await listSecretsWithKey(ctx)).map(nameOf);
@@ -97,7 +100,7 @@ function keysAt(secret: SecretWithKey, name: string): readonly string[] {
  * names, then any further shares of the same key.
  * @throws Refused if the file exists with other content
  */
-function saveKeyToFile(ctx: StepContext, key: UnsealKey, holders: readonly SecretWithKey[]): void {
+function saveKeyToFile(ctx: StepContext<"harden">, key: UnsealKey, holders: readonly SecretWithKey[]): void {
   const file = ctx.input.harden?.keepKeyIn;
   if (file === undefined) throw new Error("the step has no harden.keepKeyIn; this is a bug");
   const named = (key.shares ?? [key.unsealKey]).map(reveal);
@@ -128,7 +131,7 @@ function saveKeyToFile(ctx: StepContext, key: UnsealKey, holders: readonly Secre
  * deleted afterwards, and may have the only key of an older backup or of a store that was set aside.
  * @throws Refused if the file exists with other content
  */
-function saveOtherKey(ctx: StepContext, key: UnsealKey, copy: SecretWithKey): void {
+function saveOtherKey(ctx: StepContext<"harden">, key: UnsealKey, copy: SecretWithKey): void {
   const values = shareNames(ctx.input.keySecret).flatMap((name) => keysAt(copy, name));
   if (values.every((value) => isKeyOrShare(value, key))) return;
   const file = `${ctx.input.harden?.keepKeyIn}.${nameOf(copy)}`;
@@ -146,7 +149,7 @@ function saveOtherKey(ctx: StepContext, key: UnsealKey, copy: SecretWithKey): vo
 }
 
 /** Throws `Refused` if Flux or an owning object manages the Secret, because it would restore the old key. */
-function refuseManaged(ctx: StepContext, secret: SecretWithKey): void {
+function refuseManaged(ctx: StepContext<"harden">, secret: SecretWithKey): void {
   const labels = labelsAt(secret, "metadata", "labels");
   const annotations = labelsAt(secret, "metadata", "annotations");
   const owner = listAt(secret, "metadata", "ownerReferences").length > 0 ? "another object" : undefined;

@@ -1,5 +1,6 @@
 // Before: the store has the new seal or the new key shares.
 // After: each node has been restarted once more, and was unsealed without the old key.
+import type { ContextOf, Facts, Step } from "../../run/step";
 import { restartStep } from "../restartStep";
 
 declare module "../../cluster/stepFacts" {
@@ -8,4 +9,21 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const restartSealed = restartStep("restart-sealed");
+const restart = restartStep("restart-sealed");
+const READS = [...restart.reads, "harden"] as const;
+type Context = ContextOf<typeof READS>;
+
+export const restartSealed: Step<"restart-sealed", typeof READS, Facts<"restart-sealed">> = {
+  ...restart,
+  reads: READS,
+  act: (ctx) => restart.act(withNewUnseal(ctx)),
+  verify: (ctx, facts) => restart.verify(withNewUnseal(ctx), facts),
+};
+
+/**
+ * Once step harden-shares has replaced the stored key with key shares, the key holders unseal the servers. The config
+ * key `unseal` only describes the time before that step.
+ */
+function withNewUnseal(ctx: Context): Context {
+  return ctx.input.harden?.shares === undefined ? ctx : { ...ctx, input: { ...ctx.input, unseal: "people" } };
+}

@@ -30,8 +30,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const revokeRootToken: Step<"revoke-root-token"> = {
+const READS = ["harden"] as const;
+
+export const revokeRootToken: Step<"revoke-root-token", typeof READS> = {
   id: "revoke-root-token",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"revoke-root-token">> {
     const { tokenFile, harden } = ctx.input;

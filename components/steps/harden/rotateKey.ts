@@ -22,6 +22,7 @@ const ID = "rotate-key";
 
 export const rotateKey: Step<"rotate-key"> = {
   id: ID,
+  reads: [],
 
   async observe(ctx): Promise<Observation<"rotate-key">> {
     // Until that restart has succeeded, the old unseal key might also decrypt the new encryption key.

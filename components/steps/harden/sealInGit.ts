@@ -16,7 +16,7 @@ import { askForMerge } from "../land/askForMerge";
  * says so.
  * @throws AwaitedMerge as long as the Git revision that is applied to the cluster lacks these values (F69)
  */
-export function sealInGit(ctx: StepContext, release: Release, wanted: HardenedValues): Promise<void> {
+export function sealInGit(ctx: StepContext<"git">, release: Release, wanted: HardenedValues): Promise<void> {
   return convertLandRefusal("F69", async () => {
     const plan = await buildLandPlan(ctx, release, wanted);
     const { branch, head } = await land(plan);
@@ -34,7 +34,11 @@ export function sealInGit(ctx: StepContext, release: Release, wanted: HardenedVa
   });
 }
 
-async function buildLandPlan(ctx: StepContext, release: Release, harden: HardenedValues): Promise<LandPlan> {
+async function buildLandPlan(
+  ctx: StepContext<"git">,
+  release: Release,
+  harden: HardenedValues,
+): Promise<LandPlan> {
   const { git: config, namespace, replicas } = ctx.input;
   if (config === undefined) throw new Error("the step has no checkout; this is a bug");
   const { checkout, replicasVariable, variables } = config;
@@ -53,7 +57,7 @@ async function buildLandPlan(ctx: StepContext, release: Release, harden: Hardene
  * applies values from Git.
  */
 async function appliedValues(
-  ctx: StepContext,
+  ctx: StepContext<"git">,
   release: Release,
   plan: LandPlan,
 ): Promise<object | undefined> {

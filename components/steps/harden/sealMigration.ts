@@ -17,8 +17,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const sealMigration: Step<"seal-migration"> = {
+const READS = ["strict", "nextPodWaived", "nextStartWaived", "harden"] as const;
+
+export const sealMigration: Step<"seal-migration", typeof READS> = {
   id: "seal-migration",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"seal-migration">> {
     await assertHardenedValues(ctx);

@@ -31,8 +31,11 @@ declare module "../../cluster/stepFacts" {
 
 const NO_STANZA = "the server's ConfigMap has no such seal stanza";
 
-export const sealValues: Step<"seal-values"> = {
+const READS = ["discardEdits", "git", "harden"] as const;
+
+export const sealValues: Step<"seal-values", typeof READS> = {
   id: "seal-values",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"seal-values">> {
     const { release, statefulSet, status0 } = await readServerState(ctx);
@@ -95,7 +98,7 @@ export const sealValues: Step<"seal-values"> = {
 };
 
 /** Throws `Refused` if a server that starts now would not get the settings for the new unseal method. */
-export async function assertHardenedValues(ctx: StepContext): Promise<void> {
+export async function assertHardenedValues(ctx: StepContext<"harden">): Promise<void> {
   const lack = await findMissingSetting(ctx, wantedSeal(ctx));
   if (lack === undefined) return;
   throw new Refused(

@@ -6,12 +6,13 @@ import type { HardenedValues } from "../../openbao/config/hardenedValues";
 import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { sealStanza } from "../../openbao/config/sealStanza";
 import { Refused, type StepContext } from "../../run/step";
+import type { MigrationConfig } from "../../config/configSchema";
 
 /**
  * Returns the changes to the Helm values that stage harden makes for the configured seal or key shares.
  * @throws Refused if a file of `harden.seal` cannot be read or is invalid
  */
-export function wantedSeal({ input }: StepContext): HardenedValues {
+export function wantedSeal({ input }: StepContext<"harden">): HardenedValues {
   return asRefusal(() => {
     const wanted = readSeal(input);
     if (wanted === undefined)
@@ -28,7 +29,7 @@ export function wantedSeal({ input }: StepContext): HardenedValues {
 export function readSeal({
   harden,
   keySecret,
-}: Pick<StepContext["input"], "harden" | "keySecret">): HardenedValues | undefined {
+}: Pick<MigrationConfig, "harden" | "keySecret">): HardenedValues | undefined {
   if (harden?.shares !== undefined) return { extra: {}, keySecret: keySecret.name };
   if (harden?.seal === undefined) return undefined;
   const { stanza, values } = harden.seal;

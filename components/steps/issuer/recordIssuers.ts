@@ -24,7 +24,7 @@ export async function recordOldIssuers(ctx: StepContext): Promise<void> {
  * @param files the present digest of the issuers' files
  */
 export async function recordFinalIssuers(
-  ctx: StepContext,
+  ctx: StepContext<"trial">,
   files: string,
   node: string | undefined,
 ): Promise<void> {

@@ -17,6 +17,7 @@ import {
   type Facts,
   type Observation,
   type Step,
+  type ContextOf,
   type StepContext,
 } from "../../run/step";
 import { SKIPPED } from "../../run/stepEvents";
@@ -42,8 +43,12 @@ declare module "../../cluster/stepFacts" {
 
 type Result = Facts<"restore-issuer">;
 
-export const restoreIssuer: Step<"restore-issuer", Result> = {
+const READS = ["accepted", "trial"] as const;
+type Context = ContextOf<typeof READS>;
+
+export const restoreIssuer: Step<"restore-issuer", typeof READS, Result> = {
   id: "restore-issuer",
+  reads: READS,
 
   async observe({ journal, input }): Promise<Observation<"restore-issuer">> {
     const entries = await journal.entries();
@@ -91,7 +96,7 @@ export const restoreIssuer: Step<"restore-issuer", Result> = {
  * write after they were last read, which the digest of their files shows.
  * @returns false if they cannot be read, and the user has accepted that
  */
-async function learnFinalIssuers(ctx: StepContext): Promise<boolean> {
+async function learnFinalIssuers(ctx: Context): Promise<boolean> {
   const [entries, { pod0 }] = await Promise.all([ctx.journal.entries(), readServerState(ctx)]);
   const node = pod0?.spec?.nodeName;
   const files =
@@ -140,7 +145,10 @@ async function knowsRaftIssuers(ctx: StepContext): Promise<boolean> {
 }
 
 /** The id of an issuer is the one that it has as an item of the inventory, so accepting it once is enough. */
-async function unacceptedIds({ kube, input }: StepContext, names: readonly string[]): Promise<string[]> {
+async function unacceptedIds(
+  { kube, input }: StepContext<"accepted">,
+  names: readonly string[],
+): Promise<string[]> {
   const digester = new Digester(await inventoryKey(kube, input.namespace));
   const ids = names.map((name) => shownId({ id: digester.of("id", ["identity", name]) }));
   return ids.filter((id) => input.accepted?.includes(id) !== true);

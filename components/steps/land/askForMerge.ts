@@ -8,7 +8,7 @@ import type { StepContext } from "../../run/step";
  * @throws AwaitedMerge always
  */
 export async function askForMerge(
-  { input }: StepContext,
+  { input }: StepContext<"git">,
   stage: MergeRequest["stage"],
   why: string,
 ): Promise<never> {

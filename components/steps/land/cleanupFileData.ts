@@ -19,8 +19,11 @@ declare module "../../cluster/stepFacts" {
 
 const JOB = "openbao-raft-cleanup";
 
-export const cleanupFileData: Step<"cleanup-file-data", Facts<"cleanup-file-data">> = {
+const READS = ["cleanup"] as const;
+
+export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cleanup-file-data">> = {
   id: "cleanup-file-data",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"cleanup-file-data">> {
     const claim = `data-${ctx.input.release}-0`;

@@ -32,8 +32,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const ending: Step<"ending", Facts<"ending">> = {
+export const ending: Step<"ending", [], Facts<"ending">> = {
   id: "ending",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"ending">> {
     const done = await ctx.journal.done("ending");

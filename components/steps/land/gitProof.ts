@@ -22,7 +22,7 @@ export interface GitProof {
  * remote and from the delivery. If the check itself fails, the result is "not standalone", with the error as
  * the reason.
  */
-export async function checkGitIsStandalone(ctx: StepContext, release: Release): Promise<GitProof> {
+export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Release): Promise<GitProof> {
   const { git } = ctx.input;
   const { landing, override, who } = deliveryOf(ctx.input);
   if (override !== undefined) return checkThroughDelivery(ctx, override).catch(failedProof);
@@ -63,14 +63,16 @@ export async function checkGitIsStandalone(ctx: StepContext, release: Release): 
   }
 }
 
-async function checkThroughDelivery(ctx: StepContext, override: OverrideLanding): Promise<GitProof> {
+async function checkThroughDelivery(ctx: StepContext<"git">, override: OverrideLanding): Promise<GitProof> {
   const obstacle = await override.whyGitIsNotStandalone(ctx);
   if (obstacle !== undefined) return { standalone: false, ...obstacle };
   const why = `${deliveryOf(ctx.input).who} reports that Git renders the standalone server`;
   return (ctx.input.git && (await unmergedBranch(ctx.input.git))) ?? { standalone: true, why };
 }
 
-async function unmergedBranch(git: NonNullable<StepContext["input"]["git"]>): Promise<GitProof | undefined> {
+async function unmergedBranch(
+  git: NonNullable<StepContext<"git">["input"]["git"]>,
+): Promise<GitProof | undefined> {
   const remote = await remoteWithUnmergedBranch(git);
   if (remote === undefined) return undefined;
   return {

@@ -13,8 +13,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const handBack: Step<"hand-back", Facts<"hand-back">> = {
+const READS = ["externalSecrets"] as const;
+
+export const handBack: Step<"hand-back", typeof READS, Facts<"hand-back">> = {
   id: "hand-back",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"hand-back">> {
     if ((await ctx.journal.done("resume")) === undefined)

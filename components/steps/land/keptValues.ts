@@ -20,7 +20,7 @@ const HIDDEN = `# ${VALUES.raftConfig} is left out, because it contains a creden
  * instead.
  * @throws Refused if the file cannot be written (F65)
  */
-export async function showValuesToKeep(ctx: StepContext): Promise<Facts<"land-git">> {
+export async function showValuesToKeep(ctx: StepContext<"valuesFile">): Promise<Facts<"land-git">> {
   const release = await readRelease(ctx.kube, ctx.input);
   const delivery = deliveryOf(ctx.input);
   const override = await delivery.override?.read(ctx.kube, ctx.input);

@@ -51,8 +51,11 @@ declare module "../../cluster/stepFacts" {
  */
 const PULL_REQUEST_FILE = "openbao-raft-pull-request.md";
 
-export const landGit: Step<"land-git", Facts<"land-git">> = {
+const READS = ["git", "valuesFile", "talos", "performanceMultiplier"] as const;
+
+export const landGit: Step<"land-git", typeof READS, Facts<"land-git">> = {
   id: "land-git",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"land-git">> {
     const verified = await ctx.journal.done("services");
@@ -132,8 +135,8 @@ function withKeyCopy({ themes, files }: LandResult, written: JournalEntry<"git-k
 }
 
 async function buildLandPlan(
-  ctx: StepContext,
-  git: NonNullable<StepContext["input"]["git"]>,
+  ctx: StepContext<"git" | "talos" | "performanceMultiplier">,
+  git: NonNullable<StepContext<"git">["input"]["git"]>,
 ): Promise<LandPlan> {
   const input = ctx.input;
   const policies = git.networkPolicy === undefined ? [] : await livePolicies(ctx.kube, input);

@@ -25,11 +25,13 @@ const EXACT_CHART = /^[a-z0-9][-a-z0-9]* v?\d+\.\d+\.\d+[-+.\w]*$/;
  * Compares Helm's newest revision with the release, with the chart from before the resume, and with the
  * live objects.
  * @param before what step resume recorded before it resumed Flux
+ * @param previewedChart the name and version of the chart that the gate has found
  */
 export async function compareRelease(
-  ctx: StepContext,
+  ctx: StepContext<"discardEdits">,
   release: Release,
   before: Partial<AppliedRelease>,
+  previewedChart = "",
 ): Promise<ReleaseComparison> {
   const object = `Helm release ${recordedRelease(ctx.input, release).name}`;
   const makeDrift = (field: string, how: string): Drift => ({ part: "release", object, field, how });
@@ -50,8 +52,8 @@ export async function compareRelease(
     ...(before.chart === undefined ? [] : [["before step resume", before.chart, true] as const]),
     // A wrapper chart cannot be compared with the preview: the preview names OpenBao's chart, while Helm
     // names the wrapper.
-    ...(dependency === undefined && EXACT_CHART.test(ctx.input.chart ?? "")
-      ? [["in the preview", ctx.input.chart!] as const]
+    ...(dependency === undefined && EXACT_CHART.test(previewedChart)
+      ? [["in the preview", previewedChart] as const]
       : []),
   ];
   const { drift, compared, left } = await compareObjects(ctx, release, applied.recorded.manifest);

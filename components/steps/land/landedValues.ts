@@ -36,7 +36,10 @@ const HOW = { missing: "not in Git", extra: "only in Git", different: "differs f
  * @throws LandRefusal if the files or the commit cannot be read
  * @throws Refused if step land-git has recorded no commit
  */
-export async function compareLandedValues(ctx: StepContext, release: Release): Promise<ValuesComparison> {
+export async function compareLandedValues(
+  ctx: StepContext<"git">,
+  release: Release,
+): Promise<ValuesComparison> {
   const delivery = deliveryOf(ctx.input);
   const { landing } = delivery;
   // If this program cannot read the user's values, it cannot compare them with Git. Only the live objects are

@@ -28,7 +28,10 @@ export async function recordBeforeResume(ctx: StepContext, release: Release): Pr
 /**
  * Compares the live objects with Helm's manifest before the point of no return, as step zero-drift does after it.
  */
-export async function driftBeforeResume(ctx: StepContext, release: Release): Promise<Refusal | undefined> {
+export async function driftBeforeResume(
+  ctx: StepContext<"discardEdits">,
+  release: Release,
+): Promise<Refusal | undefined> {
   if (!isMarked(release)) return undefined;
   const objects = (await compareRelease(ctx, release, {})).drift.filter(({ part }) => part === "objects");
   const drifts = blockingDrifts(objects, await ctx.journal.entries());

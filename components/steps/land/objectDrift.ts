@@ -19,7 +19,7 @@ export interface ObjectComparison {
 
 /** @param manifest the manifest of Helm's newest revision */
 export async function compareObjects(
-  { kube, input }: StepContext,
+  { kube, input }: StepContext<"discardEdits">,
   release: Release,
   manifest: string,
 ): Promise<ObjectComparison> {

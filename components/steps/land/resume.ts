@@ -32,8 +32,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const resume: Step<"resume"> = {
+const READS = ["discardEdits", "git", "valuesFile"] as const;
+
+export const resume: Step<"resume", typeof READS> = {
   id: "resume",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"resume">> {
     const { release } = await readServerState(ctx);
@@ -97,7 +100,10 @@ export const resume: Step<"resume"> = {
  * has already resumed the release.
  * @throws AwaitedMerge if only the merge is missing
  */
-async function whyNotYet(ctx: StepContext, release: Release): Promise<string | undefined> {
+async function whyNotYet(
+  ctx: StepContext<"git" | "valuesFile">,
+  release: Release,
+): Promise<string | undefined> {
   if (!isMarked(release)) return undefined;
   try {
     const git = gitValuesOf(ctx.input);

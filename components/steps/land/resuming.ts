@@ -13,7 +13,7 @@ import { podUids, restartedPods } from "../../server/serverPods";
  * @throws Refused if somebody has changed the release in the meantime (F53), or if Git would undo the
  * migration (F69)
  */
-export async function resumeAll(ctx: StepContext): Promise<void> {
+export async function resumeAll(ctx: StepContext<"git">): Promise<void> {
   // An earlier release of this program may still own the selector of the Service.
   await endLeaderOnly(ctx);
   const before = await journaledRecord(ctx);
@@ -30,7 +30,7 @@ export async function resumeAll(ctx: StepContext): Promise<void> {
  * suspended before, which stays suspended.
  * @throws Refused if resuming has restarted a server pod (I39)
  */
-export async function resumeWithoutRestart(ctx: StepContext): Promise<void> {
+export async function resumeWithoutRestart(ctx: StepContext<"git">): Promise<void> {
   const before = await podUids(ctx);
   await resumeAll(ctx);
   const release = await readRelease(ctx.kube, ctx.input);

@@ -11,7 +11,14 @@ import { readBaseline, podDrift } from "./landingPods";
 import { compareRelease } from "./landedRelease";
 import { compareLandedValues } from "./landedValues";
 import { convertLandRefusal } from "./landRefused";
-import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import {
+  Refused,
+  type Facts,
+  type Step,
+  type ContextOf,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
 import { podUids } from "../../server/serverPods";
 import type { Drift } from "../../release/landing";
 
@@ -40,8 +47,12 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const zeroDrift: Step<"zero-drift"> = {
+const READS = ["discardEdits", "git", "chart"] as const;
+type Context = ContextOf<typeof READS>;
+
+export const zeroDrift: Step<"zero-drift", typeof READS> = {
   id: "zero-drift",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"zero-drift">> {
     const done = await ctx.journal.done("zero-drift");
@@ -70,7 +81,7 @@ export const zeroDrift: Step<"zero-drift"> = {
  * Runs all comparisons, and returns their results for the journal.
  * @throws Refused that lists the differences, if there are any
  */
-async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
+async function assertNoDrift(ctx: Context): Promise<Facts<"zero-drift">> {
   const first = await readRelease(ctx.kube, ctx.input);
   if (!first.suspended) await deliveryOf(ctx.input).waitSettled(ctx);
   const followsGit = await deliveryOf(ctx.input).landing?.waitForGit?.(ctx, first);
@@ -79,7 +90,7 @@ async function assertNoDrift(ctx: StepContext): Promise<Facts<"zero-drift">> {
   const before = readBaseline(entries);
   const pods = Object.fromEntries(await podUids(ctx));
   const values = await convertLandRefusal("F69", () => compareLandedValues(ctx, release));
-  const applied = await compareRelease(ctx, release, before);
+  const applied = await compareRelease(ctx, release, before, ctx.input.chart);
   refuseDrift(ctx, [
     ...(before.pods === undefined ? [] : podDrift(before.pods, pods)),
     ...values.drift,

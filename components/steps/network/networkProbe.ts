@@ -50,8 +50,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const networkProbe: Step<"network-probe", ProbeAccess> = {
+export const networkProbe: Step<"network-probe", [], ProbeAccess> = {
   id: "network-probe",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"network-probe">> {
     const current = await readServerState(ctx);

@@ -22,8 +22,11 @@ declare module "../../cluster/stepFacts" {
 
 const SETTLE_SECONDS = 60;
 
-export const talosFirewall: Step<"talos-firewall"> = {
+const READS = ["talos"] as const;
+
+export const talosFirewall: Step<"talos-firewall", typeof READS> = {
   id: "talos-firewall",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"talos-firewall">> {
     const { nodes, nodeSubnets } = talosOf(ctx);
@@ -76,7 +79,7 @@ export const talosFirewall: Step<"talos-firewall"> = {
   },
 };
 
-function talosOf(ctx: StepContext) {
+function talosOf(ctx: StepContext<"talos">) {
   const { talos } = ctx.input;
   if (talos === undefined) throw new Error("the step has no Talos nodes; this is a bug");
   return talos;

@@ -40,8 +40,11 @@ declare module "../../cluster/stepFacts" {
 
 const MAX_NODES = 7;
 
-export const applyReplicas: Step<"apply-replicas"> = {
+const READS = ["discardEdits"] as const;
+
+export const applyReplicas: Step<"apply-replicas", typeof READS> = {
   id: "apply-replicas",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"apply-replicas">> {

@@ -28,8 +28,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const applyServiceValues: Step<"service-values"> = {
+const READS = ["discardEdits", "serviceValues"] as const;
+
+export const applyServiceValues: Step<"service-values", typeof READS> = {
   id: "service-values",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"service-values">> {
@@ -70,7 +73,7 @@ export const applyServiceValues: Step<"service-values"> = {
   verify: (ctx): Promise<Facts<"service-values">> => Promise.resolve({ added: plannedValues(ctx) }),
 };
 
-function plannedValues({ input }: StepContext): ServiceValue[] {
+function plannedValues({ input }: StepContext<"serviceValues">): ServiceValue[] {
   return SERVICE_VALUES.filter((value) => input.serviceValues?.includes(value));
 }
 

@@ -23,8 +23,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const askReplicas: Step<"ask-replicas"> = {
+const READS = ["discardEdits", "valuesFile"] as const;
+
+export const askReplicas: Step<"ask-replicas", typeof READS> = {
   id: "ask-replicas",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"ask-replicas">> {
@@ -59,7 +62,7 @@ export const askReplicas: Step<"ask-replicas"> = {
     await rememberObjects(ctx);
     const why = `OpenBao is available, and runs on Raft with ${amount(before, "node")}.`;
     const added = addedServiceValues(await ctx.journal.entries());
-    await showValues(ctx, why, "set", replicasLayer(replicas, added));
+    await showValues(ctx, why, "set", replicasLayer(replicas, added), ctx.input.valuesFile);
     const what = `your tool to apply ${VALUES.replicas}: ${replicas}`;
     await until(what, ctx.input.podTimeoutSeconds, async () => {
       const now = await replicasNow(ctx);

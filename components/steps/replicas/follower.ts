@@ -67,8 +67,9 @@ const VOTER_SECONDS = 120;
  */
 const OWN_FAULTS = ["F42", "I28", WRONG_KEY];
 
-export const follower: Step<`follower-${number}`, Facts<`follower-${number}`>> = {
+export const follower: Step<`follower-${number}`, [], Facts<`follower-${number}`>> = {
   id: "follower",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<`follower-${number}`>> {

@@ -67,7 +67,10 @@ export class NothingMoved extends Refused {}
  * @param setAsideJob the Job that only moves the Raft files, from which the copying Job is derived
  * @throws NothingMoved if the Job refused before it changed either store
  */
-export async function carryBack(ctx: StepContext, setAsideJob: NodeJob): Promise<Facts<"rollback-swap">> {
+export async function carryBack(
+  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  setAsideJob: NodeJob,
+): Promise<Facts<"rollback-swap">> {
   const entries = await ctx.journal.entries();
   const size = (lastDone(entries, "rollback-trial") ?? lastDone(entries, "file-copy"))?.observed;
   let memory = fitsMemory(size);
@@ -103,7 +106,10 @@ export async function carryBack(ctx: StepContext, setAsideJob: NodeJob): Promise
  * Tries the rollback on a copy of the stopped store. Only a token can convert the mount tables, so without one
  * the outage has to end on Raft.
  */
-async function tryWithToken(ctx: StepContext, node: string | undefined): Promise<void> {
+async function tryWithToken(
+  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  node: string | undefined,
+): Promise<void> {
   try {
     await ctx.token();
     await tryStoppedStore(ctx, node);

@@ -24,6 +24,7 @@ declare module "../../cluster/stepFacts" {
 
 export const rollbackAskValues: Step<"rollback-ask-values"> = {
   id: "rollback-ask-values",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-ask-values">> {

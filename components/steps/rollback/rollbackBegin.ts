@@ -32,8 +32,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackBegin: Step<"rollback-begin"> = {
+const READS = ["nextPodWaived", "nextStartWaived", "rollbackMode"] as const;
+
+export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
   id: "rollback-begin",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-begin">> {
     const entries = await ctx.journal.entries();
@@ -108,7 +111,7 @@ function nothingDone(note: string): Observation<"rollback-begin"> {
  * records its start ("act") is not enough, because a Job that writes to OpenBao may still be running. A
  * rollback that was cancelled since, or that used another mode, does not count either.
  */
-async function hasBegun({ journal, input }: StepContext): Promise<boolean> {
+async function hasBegun({ journal, input }: StepContext<"rollbackMode">): Promise<boolean> {
   const entries = await journal.entries();
   const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
   return (

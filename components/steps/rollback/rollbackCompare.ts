@@ -28,6 +28,7 @@ import { rollbackState } from "../../run/rollbackState";
 import { verifiedByAct, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { amount } from "../../text/text";
 import { orWaitForToken } from "../waitForToken";
+import type { ComparisonFields } from "../../run/stepInput";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -42,8 +43,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackCompare: Step<"rollback-compare", Facts<"rollback-compare">> = {
+const READS = ["volatile", "accepted", "strict", "namesFile", "rollbackMode"] as const;
+
+export const rollbackCompare: Step<"rollback-compare", typeof READS, Facts<"rollback-compare">> = {
   id: "rollback-compare",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-compare">> {
     const done = await ctx.journal.done("rollback-compare");
@@ -121,7 +125,7 @@ function countLeftBehind(
   };
 }
 
-async function compareKeptWrites(ctx: StepContext): Promise<Facts<"rollback-compare">> {
+async function compareKeptWrites(ctx: StepContext<ComparisonFields>): Promise<Facts<"rollback-compare">> {
   const before = await loadIfComplete(ctx, "rollback");
   if (before === undefined) return notCompared(ctx, 'the inventory "rollback" is no longer stored');
   const pod = `${ctx.input.release}-0`;

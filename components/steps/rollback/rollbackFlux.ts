@@ -18,8 +18,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackFlux: Step<"rollback-flux"> = {
+const READS = ["git"] as const;
+
+export const rollbackFlux: Step<"rollback-flux", typeof READS> = {
   id: "rollback-flux",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-flux">> {
     const { release } = await readServerState(ctx);

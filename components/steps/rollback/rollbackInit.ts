@@ -19,6 +19,7 @@ declare module "../../cluster/stepFacts" {
 
 export const rollbackInit: Step<"rollback-init"> = {
   id: "rollback-init",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-init">> {

@@ -21,8 +21,11 @@ declare module "../../cluster/stepFacts" {
  */
 const COUNT_SECONDS = 30;
 
-export const rollbackInventory: Step<"rollback-inventory", Facts<"rollback-inventory">> = {
+const READS = ["strict"] as const;
+
+export const rollbackInventory: Step<"rollback-inventory", typeof READS, Facts<"rollback-inventory">> = {
   id: "rollback-inventory",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-inventory">> {
     const { isMigrated, status0, statefulSet } = await readServerState(ctx);

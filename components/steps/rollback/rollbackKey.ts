@@ -26,8 +26,9 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackKey: Step<"rollback-key", Facts<"rollback-key">> = {
+export const rollbackKey: Step<"rollback-key", [], Facts<"rollback-key">> = {
   id: "rollback-key",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"rollback-key">> {
     const current = await readServerState(ctx);

@@ -32,8 +32,11 @@ declare module "../../cluster/stepFacts" {
 
 const ONE_REPLICA = replicaValues(1);
 
-export const rollbackOneNode: Step<"rollback-one-node"> = {
+const READS = ["discardEdits", "valuesFile"] as const;
+
+export const rollbackOneNode: Step<"rollback-one-node", typeof READS> = {
   id: "rollback-one-node",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-one-node">> {
@@ -81,7 +84,7 @@ async function replicasNow(ctx: StepContext): Promise<number> {
   return (await readServerState(ctx)).statefulSet.spec?.replicas ?? 0;
 }
 
-async function applyOneReplica(ctx: StepContext): Promise<void> {
+async function applyOneReplica(ctx: StepContext<"discardEdits">): Promise<void> {
   const { namespace, release } = ctx.input;
   const delivery = deliveryOf(ctx.input);
   await pauseIfLeftResumed(ctx);
@@ -100,7 +103,7 @@ async function applyOneReplica(ctx: StepContext): Promise<void> {
   if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
 }
 
-async function askForOneReplica(ctx: StepContext): Promise<void> {
+async function askForOneReplica(ctx: StepContext<"valuesFile">): Promise<void> {
   if ((await replicasNow(ctx)) === 1) return;
   const added = addedServiceValues(await ctx.journal.entries());
   await showValues(
@@ -108,6 +111,7 @@ async function askForOneReplica(ctx: StepContext): Promise<void> {
     `${ctx.input.release}-0 is available, and no longer needs the other nodes.`,
     "set",
     ONE_REPLICA,
+    ctx.input.valuesFile,
   );
   if (added.length > 0)
     ctx.log(`in the same change, remove ${added.join(" and ")}, which a single server does not need`);

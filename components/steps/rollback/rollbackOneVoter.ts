@@ -36,8 +36,11 @@ const STEP_DOWNS = 5;
  */
 const VOTE_SECONDS = 120;
 
-export const rollbackOneVoter: Step<"rollback-one-voter"> = {
+const READS = ["rollbackMode"] as const;
+
+export const rollbackOneVoter: Step<"rollback-one-voter", typeof READS> = {
   id: "rollback-one-voter",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-one-voter">> {

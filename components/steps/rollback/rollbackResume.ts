@@ -21,8 +21,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackResume: Step<"rollback-resume", Facts<"rollback-resume">> = {
+const READS = ["git"] as const;
+
+export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollback-resume">> = {
   id: "rollback-resume",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-resume">> {
     const { release } = await readServerState(ctx);

@@ -18,8 +18,15 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackSetAside: Step<`rollback-set-aside-${number}`, Facts<`rollback-set-aside-${number}`>> = {
+const READS = ["rollbackMode"] as const;
+
+export const rollbackSetAside: Step<
+  `rollback-set-aside-${number}`,
+  typeof READS,
+  Facts<`rollback-set-aside-${number}`>
+> = {
   id: "rollback-set-aside",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<`rollback-set-aside-${number}`>> {
     const ordinal = ordinalOf(ctx);

@@ -31,8 +31,21 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackStop: Step<"rollback-stop"> = {
+const READS = [
+  "volatile",
+  "accepted",
+  "strict",
+  "namesFile",
+  "trial",
+  "nextPodWaived",
+  "nextStartWaived",
+  "discardEdits",
+  "rollbackMode",
+] as const;
+
+export const rollbackStop: Step<"rollback-stop", typeof READS> = {
   id: "rollback-stop",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-stop">> {
@@ -70,7 +83,11 @@ export const rollbackStop: Step<"rollback-stop"> = {
     // Secret must still contain that key. The check does not apply to the other migration methods, where step
     // rollback-init restores the old key, or to the mode keep-writes, which copies Raft's keyring back with
     // the data.
-    if (ctx.input.method.fromFileStorage && ctx.input.rollbackMode === undefined && (await hasOtherKey(ctx))) {
+    if (
+      ctx.input.method.fromFileStorage &&
+      ctx.input.rollbackMode === undefined &&
+      (await hasOtherKey(ctx))
+    ) {
       return { state: "refuse", hazard: "F24", why: `${keyPlace(ctx.input)} ${OTHER_KEY}` };
     }
     return {
@@ -89,7 +106,8 @@ export const rollbackStop: Step<"rollback-stop"> = {
         (await readServerState(ctx)).status0?.sealed === false;
       await renewLogin(ctx.kube.config, isAvailable);
       await ctx.lease.assertHeld();
-      if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx))) await recordRaftIssuers(ctx);
+      if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx)))
+        await recordRaftIssuers(ctx);
       await refuseUnwatchedOutage(isAvailable);
       announceOutage(ctx);
     });

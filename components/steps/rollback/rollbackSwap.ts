@@ -42,8 +42,11 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackSwap: Step<"rollback-swap", Facts<"rollback-swap">> = {
+const READS = ["volatile", "accepted", "namesFile", "trial", "rollbackMode"] as const;
+
+export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-swap">> = {
   id: "rollback-swap",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-swap">> {
@@ -120,7 +123,10 @@ async function swapDiscardingWrites(
  * Copies the data from Raft into a new file storage. If the Job refuses without changing anything, the server
  * is restarted on Raft, so that the outage does not last until somebody has found the cause.
  */
-async function swapKeepingWrites(ctx: StepContext, job: NodeJob): Promise<Facts<"rollback-swap">> {
+async function swapKeepingWrites(
+  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  job: NodeJob,
+): Promise<Facts<"rollback-swap">> {
   try {
     return await carryBack(ctx, job);
   } catch (error) {

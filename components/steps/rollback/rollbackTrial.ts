@@ -14,6 +14,7 @@ import {
   type Facts,
   type Observation,
   type Step,
+  type ContextOf,
   type StepContext,
 } from "../../run/step";
 import { readServerState } from "../../server/serverState";
@@ -21,7 +22,7 @@ import { runRollbackTrial, type RollbackTrialOptions } from "../../server/rollba
 import { comparisonFacts, HOW_TO_ACCEPT } from "../comparisonVerdict";
 import { writeNames } from "../namesFile";
 import type { Membership } from "../replicas/votes";
-import { actAndRecord } from "../runStep";
+import { repeatStep } from "../runStep";
 import { NOT_SERVING, servingRaft } from "./servingRaft";
 import { refuseUnstorableNames } from "./unstorableNames";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
@@ -48,8 +49,12 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
+const READS = ["volatile", "accepted", "strict", "namesFile", "trial", "rollbackMode"] as const;
+type Context = ContextOf<typeof READS>;
+
+export const rollbackTrial: Step<"rollback-trial", typeof READS, Facts<"rollback-trial">> = {
   id: "rollback-trial",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"rollback-trial">> {
     const raft = await servingRaft(ctx);
@@ -85,7 +90,7 @@ export const rollbackTrial: Step<"rollback-trial", Facts<"rollback-trial">> = {
  * file storage cannot store.
  * @throws Refused while OpenBao is still available on Raft
  */
-export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
+export async function assertReadyToKeepWrites(ctx: Context): Promise<void> {
   const raft = await membershipOrThrow(ctx);
   if (raft === undefined) return;
   if (raft.leader !== `${ctx.input.release}-0` || raft.peers.filter(({ voter }) => voter).length > 1) {
@@ -101,7 +106,7 @@ export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
   const done = await ctx.journal.done("rollback-trial");
   if (done?.holder !== ctx.lease.holder) {
     ctx.log("the trial of the rollback was done by an earlier run, and is repeated");
-    await actAndRecord(rollbackTrial, { ...ctx, input: { ...ctx.input, step: "rollback-trial" } });
+    await repeatStep(ctx, rollbackTrial);
   }
   await refuseUnstorableNames(ctx, raft);
 }
@@ -111,14 +116,17 @@ export async function assertReadyToKeepWrites(ctx: StepContext): Promise<void> {
  * whose data is copied, because no running server can report which other mounts could change external systems
  * from the copy.
  */
-export async function tryStoppedStore(ctx: StepContext, node: string | undefined): Promise<void> {
+export async function tryStoppedStore(
+  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
+  node: string | undefined,
+): Promise<void> {
   const counted = (await ctx.journal.done("rollback-trial")) ?? (await ctx.journal.done("file-copy"));
   const tried = await tryAndCompare(ctx, { quiet: [], size: counted?.observed, node });
   const observed: Facts<"rollback-trial"> = { ...tried, withoutMounts: true };
   await ctx.journal.append({ step: "rollback-trial", beat: "done", observed });
 }
 
-async function membershipOrThrow(ctx: StepContext): Promise<Membership | undefined> {
+async function membershipOrThrow(ctx: StepContext<"rollbackMode">): Promise<Membership | undefined> {
   const raft = await servingRaft(ctx);
   if (raft !== undefined && "state" in raft) throw new Refused(raft.why, raft.hazard, raft.remedy);
   return raft;
@@ -129,7 +137,7 @@ async function membershipOrThrow(ctx: StepContext): Promise<Membership | undefin
  * storage. Both are read from the same isolated copy, so any difference is caused by the rollback.
  */
 async function tryAndCompare(
-  ctx: StepContext,
+  ctx: StepContext<"volatile" | "accepted" | "namesFile" | "trial">,
   options: RollbackTrialOptions,
 ): Promise<Facts<"rollback-trial">> {
   const { facts, onRaft, onFiles } = await runRollbackTrial(ctx, options);

@@ -23,6 +23,7 @@ declare module "../../cluster/stepFacts" {
 
 export const rollbackUnseal: Step<"rollback-unseal"> = {
   id: "rollback-unseal",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-unseal">> {

@@ -30,6 +30,7 @@ declare module "../../cluster/stepFacts" {
 
 export const rollbackValues: Step<"rollback-values"> = {
   id: "rollback-values",
+  reads: [],
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"rollback-values">> {

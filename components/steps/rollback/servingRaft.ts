@@ -12,7 +12,9 @@ export const NOT_SERVING = "Raft does not serve, and no other node has a write t
  * Returns the Raft membership if the cluster has a leader. Without a leader, it returns undefined if this
  * rollback mode can continue anyway, and otherwise a refusal.
  */
-export async function servingRaft(ctx: StepContext): Promise<Membership | Refusal | undefined> {
+export async function servingRaft(
+  ctx: StepContext<"rollbackMode">,
+): Promise<Membership | Refusal | undefined> {
   const { statefulSet, status0 } = await readServerState(ctx);
   const pods = podNames(statefulSet);
   const mayGoOn = ctx.input.rollbackMode !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());

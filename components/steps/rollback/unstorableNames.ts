@@ -25,7 +25,7 @@ const KV2_BYTES = 140;
  * @throws Refused if file storage cannot store one of the keys
  */
 export async function refuseUnstorableNames(
-  ctx: StepContext,
+  ctx: StepContext<"strict" | "namesFile">,
   raft: Membership,
 ): Promise<{ readonly entries: number; readonly bytes: number }> {
   const { keys, bytes } = await storedEntries(raft.bao, raft.token, ctx.input.copyTimeoutSeconds * 1000);
@@ -59,7 +59,7 @@ export async function refuseUnstorableNames(
  * prefix.
  */
 async function namesOf(
-  ctx: StepContext,
+  ctx: StepContext<"strict">,
   raft: Membership,
   unfit: readonly (UnfitKey & { readonly id: string })[],
 ): Promise<string[]> {

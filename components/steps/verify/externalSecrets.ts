@@ -27,7 +27,7 @@ interface ExternalSecret extends KubeObject {
   };
 }
 
-type SecretRef = NonNullable<StepContext["input"]["externalSecrets"]>[number];
+type SecretRef = NonNullable<StepContext<"externalSecrets">["input"]["externalSecrets"]>[number];
 
 /**
  * The status of each ExternalSecret before the step requested a sync, by namespace and name. A sync counts
@@ -35,8 +35,11 @@ type SecretRef = NonNullable<StepContext["input"]["externalSecrets"]>[number];
  */
 type Statuses = ReadonlyMap<string, ExternalSecret["status"]>;
 
-export const externalSecrets: Step<"external-secrets", Statuses> = {
+const READS = ["externalSecrets"] as const;
+
+export const externalSecrets: Step<"external-secrets", typeof READS, Statuses> = {
   id: "external-secrets",
+  reads: READS,
 
   async observe(ctx): Promise<Observation<"external-secrets">> {
     const samples = configuredSecrets(ctx);
@@ -116,12 +119,12 @@ function isNewer(now: ExternalSecret["status"], old: ExternalSecret["status"]): 
 }
 
 /** Returns the API paths of the configured ExternalSecrets that exist. */
-export async function externalSecretPaths(ctx: StepContext): Promise<string[]> {
+export async function externalSecretPaths(ctx: StepContext<"externalSecrets">): Promise<string[]> {
   const paths = await Promise.all(configuredSecrets(ctx).map((one) => findPath(ctx, one)));
   return paths.filter((path) => path !== undefined);
 }
 
-function configuredSecrets(ctx: StepContext): readonly SecretRef[] {
+function configuredSecrets(ctx: StepContext<"externalSecrets">): readonly SecretRef[] {
   return ctx.input.externalSecrets ?? [];
 }
 

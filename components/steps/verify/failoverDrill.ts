@@ -41,8 +41,11 @@ const FAILOVER_SECONDS = 60;
  */
 const ATTEMPTS = 3;
 
-export const failoverDrill: Step<"failover-drill", Facts<"failover-drill">> = {
+const READS = ["nextPodWaived", "nextStartWaived", "standbyReads"] as const;
+
+export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover-drill">> = {
   id: "failover-drill",
+  reads: READS,
   needsPause: true,
 
   async observe(ctx): Promise<Observation<"failover-drill">> {

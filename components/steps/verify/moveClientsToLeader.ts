@@ -10,6 +10,7 @@ import { serverConfig } from "../../server/renderedConfig";
 import { rollingRestart } from "../../server/restartInTurn";
 import { podUids } from "../../server/serverPods";
 import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
+import type { NextPodFields } from "../../run/stepInput";
 
 /**
  * Restarts the standbys in turn. Call it inside `withLeaderOnly`. It restarts nothing if their clients could connect to
@@ -17,7 +18,9 @@ import { assertProven, readUnsealMethod } from "../../server/unseal/unseal";
  * cutover does not get more restarts than that release has announced.
  * @returns the pods that have been restarted
  */
-export async function moveClientsToLeader(ctx: StepContext): Promise<PodIdentities> {
+export async function moveClientsToLeader(
+  ctx: StepContext<NextPodFields | "standbyReads">,
+): Promise<PodIdentities> {
   if (!(await isLeaderOnly(ctx)) || (await readUnsealMethod(ctx)) === "people") return {};
   // Today's cutover leaves the setting out only if the config key standbyReads says so.
   if (ctx.input.standbyReads !== true && standbyReadsSetting(await serverConfig(ctx)) === "not-set")

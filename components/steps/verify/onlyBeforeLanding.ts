@@ -1,5 +1,5 @@
 import { hasResumed } from "../../release/pause/pauseRecord";
-import type { Observation, Step, StepContext } from "../../run/step";
+import type { AnyContext, Observation, Step } from "../../run/step";
 
 const NOTE = "stage land has already made the migration permanent, so this test is left out";
 
@@ -11,7 +11,7 @@ const NOTE = "stage land has already made the migration permanent, so this test 
 export function onlyBeforeLanding<Test extends Step>(step: Test): Test {
   return {
     ...step,
-    async observe(ctx: StepContext): Promise<Observation> {
+    async observe(ctx: AnyContext): Promise<Observation> {
       const isTooLate = (await ctx.journal.done(step.id)) === undefined && (await hasResumed(ctx));
       return isTooLate ? { state: "done", observed: { note: NOTE } } : step.observe(ctx);
     },

@@ -27,8 +27,9 @@ declare module "../../cluster/stepFacts" {
 
 const SETTLE_SECONDS = 60;
 
-export const services: Step<"services", Facts<"services">> = {
+export const services: Step<"services", [], Facts<"services">> = {
   id: "services",
+  reads: [],
 
   async observe(ctx): Promise<Observation<"services">> {
     const done = await ctx.journal.done("services");

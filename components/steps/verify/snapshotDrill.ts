@@ -19,7 +19,14 @@ import { deadMounts } from "../../openbao/deadMounts";
 import type { OpenBao } from "../../openbao/openBaoClient";
 import { listMounts, mountsOfCopy, type Mount } from "../../openbao/passiveEngines";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
-import { verifiedByAct, Refused, type Facts, type Step, type StepContext } from "../../run/step";
+import {
+  verifiedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type ContextOf,
+  type StepContext,
+} from "../../run/step";
 import { concludeComparison } from "../../run/comparisonLine";
 import { runDrill } from "../../server/drillRun";
 import { leaderAfterElection } from "../../server/leader";
@@ -45,9 +52,13 @@ declare module "../../cluster/stepFacts" {
 /** How many items clients may have deleted at the moment of the snapshot, and then restored with the same content. */
 const MAX_RECREATED = 4;
 
-export const snapshotDrill: Step<"snapshot-drill", Facts<"snapshot-drill">> = {
+const READS = ["volatile", "accepted", "strict", "namesFile", "trial", "snapshotFile"] as const;
+type Context = ContextOf<typeof READS>;
+
+export const snapshotDrill: Step<"snapshot-drill", typeof READS, Facts<"snapshot-drill">> = {
   id: "snapshot-drill",
-  observe: (ctx) => observeBackupFile(ctx, "snapshot-drill"),
+  reads: READS,
+  observe: (ctx) => observeBackupFile(ctx, "snapshot-drill", ctx.input.snapshotFile),
   act: (ctx) => saveVerifiedSnapshot(ctx),
   verify: verifiedByAct,
 };
@@ -57,11 +68,8 @@ export const snapshotDrill: Step<"snapshot-drill", Facts<"snapshot-drill">> = {
  * snapshot is kept under its temporary (draft) name.
  * @param image the container image for the test restore, instead of the server's image
  */
-export async function saveVerifiedSnapshot(
-  ctx: StepContext,
-  image?: string,
-): Promise<Facts<"snapshot-drill">> {
-  const facts = await writeBackupFile(ctx, async (draft) => {
+export async function saveVerifiedSnapshot(ctx: Context, image?: string): Promise<Facts<"snapshot-drill">> {
+  const facts = await writeBackupFile(ctx, ctx.input.snapshotFile, async (draft) => {
     const { kube, input } = ctx;
     const pods = podNames(await readStatefulSet(ctx));
     const token = await ctx.token();
@@ -188,7 +196,7 @@ export interface Readings {
  * @throws Refused if an entry is missing, or if a secret or transit key differs (F23)
  */
 export async function compareCopy(
-  ctx: StepContext,
+  ctx: StepContext<"namesFile">,
   { before, copy, after }: Readings,
   allowed: CompareOptions,
 ): Promise<{ equal: number; notCompared: number; lost: number }> {

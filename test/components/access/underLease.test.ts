@@ -5,7 +5,7 @@ import { leasePath, LeaseHeld } from "../../../components/cluster/lease";
 import { initOnce } from "../../../components/openbao/initOnce";
 import { streaming } from "../../../components/openbao/openBaoClient";
 import { whilePaused } from "../../../components/release/pause/pauseWatch";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { initPlace } from "../../../components/server/emptyStore";
 import { withContexts } from "../../../components/steps/runStep";
 import { intercepted } from "../../support/fakes/fakeOpenBao";
@@ -14,7 +14,7 @@ import { refuses } from "../../support/refuses";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import { applyOnce } from "../../../components/release/flux/fluxApply";
 
-const WRITES: Record<string, (ctx: StepContext) => Promise<unknown>> = {
+const WRITES: Record<string, (ctx: AnyContext) => Promise<unknown>> = {
   create: ({ kube }) => kube.create(PODS, { metadata: { name: "new" } }),
   replace: ({ kube }) => kube.replace(POD, {}),
   patch: ({ kube }) => kube.mergePatch(POD, {}),

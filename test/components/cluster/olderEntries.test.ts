@@ -21,6 +21,7 @@ async function journalEntry(why: string, facts: object) {
   const { context } = new StepFixture("zero-drift");
   const step: Step = {
     id: "zero-drift",
+    reads: [],
     observe: async () => ({ state: "refuse", hazard: "I39", why, facts }),
     act: () => assert.fail(),
     verify: verifiedByAct<object>,

@@ -1,8 +1,5 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../config";
-import { stepsForConfig } from "../../../components/run/plan";
-import { stepInput } from "../../../components/run/inputFromConfig";
-import { configOf } from "../../support/fixtures/gateFixture";
 
 const shares = { pgpKeys: ["a.gpg", "b.gpg", "c.gpg"], needed: 2, file: "key-shares.txt" };
 
@@ -24,23 +21,6 @@ describe("config of key shares for people, and of the root token", () => {
       assert.deepEqual(faults({ harden: { shares: { ...shares, needed }, keepKeyIn: "key" } }), [
         "harden.shares.needed",
       ]);
-  });
-
-  it("lets people open the servers once they have the key shares, and not before", () => {
-    const config = configOf({ stage: "harden", harden: { shares, keepKeyIn: "key" } });
-    const steps = stepsForConfig(config).filter(({ stage }) => stage === "harden");
-    assert.deepEqual(
-      steps.map(({ id }) => [id, stepInput(id, config, "harden").unseal]),
-      [
-        ["inventory-harden", undefined],
-        ["seal-values", undefined],
-        ["harden-shares", undefined],
-        ["restart-sealed", "people"],
-        ["rotate-key", undefined],
-        ["compare-hardened", undefined],
-        ["remove-old-key", undefined],
-      ],
-    );
   });
 });
 

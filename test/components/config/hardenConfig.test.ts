@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../config";
 import { stepsForConfig } from "../../../components/run/plan";
-import { stepInput } from "../../../components/run/inputFromConfig";
+import { stepInput } from "../../support/stepInputs";
 import { configOf } from "../../support/fixtures/gateFixture";
 
 const SEAL = { seal: { stanza: "seal.hcl" }, keepKeyIn: "key" };
@@ -28,7 +28,6 @@ describe("config of stage harden", () => {
     const [plain, hardened] = [configOf({ stage: "land" }), configOf({ stage: "harden", harden: SEAL })];
     const others = stepsForConfig(hardened).filter(({ stage }) => stage !== "harden");
     assert.deepEqual(others, stepsForConfig(plain));
-    for (const { id, stage } of others)
-      assert.deepEqual(stepInput(id, hardened, stage), stepInput(id, plain, stage), id);
+    for (const { id } of others) assert.deepEqual(stepInput(id, hardened), stepInput(id, plain), id);
   });
 });

@@ -17,6 +17,7 @@ import { withSimulatedTime } from "../../support/simulatedTime";
 
 const step: Step = {
   id: "file-copy",
+  reads: [],
   observe: async () => ({ state: "todo", observed: {} }),
   act: async (ctx) => throwUnlessSucceeded(await runJob(ctx, guardJob(ctx.input, "none")), {}),
   verify: async () => ({}),

@@ -3,7 +3,7 @@ import { rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import type { V1Job } from "@kubernetes/client-node";
 import { resetNewStore } from "../../../components/server/emptyStore";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { setAside } from "../../../components/steps/cutover/setAside";
 import { EmptyStoreFixture } from "../../support/fixtures/emptyStoreFixture";
 import { podOfJob } from "../../support/jobsEnd";
@@ -177,7 +177,7 @@ needs("Linux").describe("the mark on the volume is of one migration (F68)", () =
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 
   for (const [name, act] of [
-    ["openbao-raft-set-aside", (ctx: StepContext) => setAside.act(ctx)],
+    ["openbao-raft-set-aside", (ctx: AnyContext) => setAside.act(ctx)],
     ["openbao-raft-wipe-fresh", resetNewStore],
   ] as const) {
     it(`Job ${name} is told the journal's id, and refuses a mark of another`, async () => {

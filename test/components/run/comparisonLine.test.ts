@@ -33,6 +33,7 @@ describe("the last line of a comparison", () => {
     };
     const step = {
       id: "compare-verify",
+      reads: [],
       observe: () => Promise.resolve({ state: "todo", observed: {} } as const),
       act: () => Promise.resolve(concludeComparison(context, { equal: 2, lost: 1 }, { judge })),
       verify: () => Promise.resolve({}),

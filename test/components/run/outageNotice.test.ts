@@ -13,6 +13,7 @@ import { StepFixture } from "../../support/fixtures/stepContext";
 async function run(fixture: StepFixture, id: string, state: "todo" | "done" = "todo"): Promise<string[]> {
   const step: Step = {
     id,
+    reads: [],
     observe: () => Promise.resolve({ state, observed: {} }),
     act: (ctx) => Promise.resolve(ctx.log("acting")),
     verify: () => Promise.resolve({}),

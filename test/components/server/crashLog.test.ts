@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { unsealTestServer } from "../../../components/server/testServerPod";
 import { joinPod } from "../../../components/server/joining";
 import { unsealPod } from "../../../components/server/unseal/giveKey";
@@ -32,7 +32,7 @@ function crashing(log: string, status: object = { state: {}, lastState: ENDED })
   return fixture;
 }
 
-async function toldBy(fixture: StepFixture, wait: (ctx: StepContext) => Promise<unknown>): Promise<string> {
+async function toldBy(fixture: StepFixture, wait: (ctx: AnyContext) => Promise<unknown>): Promise<string> {
   const error: unknown = await wait(fixture.context).then(
     () => undefined,
     (thrown: unknown) => thrown,
@@ -41,12 +41,12 @@ async function toldBy(fixture: StepFixture, wait: (ctx: StepContext) => Promise<
   return error.message;
 }
 
-const answer = (ctx: StepContext) => waitForSealStatus(ctx, "openbao-0");
+const answer = (ctx: AnyContext) => waitForSealStatus(ctx, "openbao-0");
 
 describe("a server that does not come up says why itself", () => {
   simulateTime();
 
-  const waits: Record<string, (ctx: StepContext) => Promise<unknown>> = {
+  const waits: Record<string, (ctx: AnyContext) => Promise<unknown>> = {
     "for an answer": answer,
     "for its hook": (ctx) => waitForUnsealedStatus(ctx, "openbao-0"),
     "until it is active": (ctx) => waitUntilActive(ctx, "openbao-0"),
@@ -132,7 +132,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
 
   const EVENTS = "/api/v1/namespaces/openbao/events";
   const OWN = { kind: "Pod", name: "openbao-0", uid: "uid-0" };
-  const placed = (ctx: StepContext) => waitForPod(ctx, "openbao-0");
+  const placed = (ctx: AnyContext) => waitForPod(ctx, "openbao-0");
   let count = 0;
   const warn = (fixture: StepFixture, involvedObject: object, reason: string, message: string) =>
     fixture.kube.put(`${EVENTS}/e${++count}`, {

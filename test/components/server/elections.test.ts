@@ -44,7 +44,7 @@ describe("a leader that keeps changing (F48)", () => {
     const containers = [{ name: "openbao", resources: { limits: { cpu: "250m" } } }];
     fixture.kube.patch(`${PODS}/openbao-0`, { spec: { containers } });
     fixture.kube.answer("text", /\/log$/, () => LOSS.repeat(8));
-    const step: Step = { id: "failover-drill", observe: fail, act: fail, verify: fail };
+    const step: Step = { id: "failover-drill", reads: [], observe: fail, act: fail, verify: fail };
     return rejection(
       runWithNext(
         step,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { compareStep } from "../../../components/steps/inventorySteps";
 import { runPhases } from "../../../components/steps/runStep";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { comparing } from "../../support/comparing";
 import type { FakeKube } from "../../support/fakes/fakeKube";
 import { intercepted } from "../../support/fakes/fakeOpenBao";
@@ -23,7 +23,7 @@ function container(restartCount: number, reason: string) {
 }
 
 /** At the second read of the content the server ends, and is sealed from then on. */
-function ending(ctx: StepContext, reason: string): StepContext {
+function ending(ctx: AnyContext, reason: string): AnyContext {
   const kube = ctx.kube as FakeKube;
   // An earlier end is none of this reading.
   kube.put(POD, container(3, "OOMKilled"));

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { configSchema } from "../../../components/config/configSchema";
 import { MigrationStep } from "../../../components/stages/migrationStep";
 import { passedStep } from "../../../components/run/plan";
-import { stepInput } from "../../../components/run/inputFromConfig";
+import { buildInput } from "../../../components/run/stepInput";
 
 /** What the command plugin does in a preview, too: it makes up the id, and leaves the result open. */
 async function finishedIn(preview: boolean): Promise<{ known: boolean; value: string }> {
@@ -17,7 +17,7 @@ async function finishedIn(preview: boolean): Promise<{ known: boolean; value: st
   await pulumi.runtime.setMocks(mocks, "openbao-migration", "test", preview);
   const config = configSchema.parse({ stage: "network" });
   const record = passedStep("network");
-  const input = stepInput(record.id, config, "network");
+  const input = buildInput(record.id, [], config);
   const { finished } = new MigrationStep("step", { record, input }) as unknown as {
     finished: { isKnown: Promise<boolean>; promise(): Promise<string> };
   };

@@ -66,7 +66,7 @@ function waitsFor(seen: readonly Recorded[], one: Recorded): Set<string> {
 }
 
 describe("the steps of a migration with key holders", () => {
-  it("learn of the snapshot drill without a change of their JSON input", async () => {
+  it("learn of the snapshot drill", async () => {
     const environmentOf = async (backup: object): Promise<Record<string, string>> => {
       const held = configSchema.parse({ stage: "verify", unseal: "people", backup });
       const seen = await recordResources(true, () => void new BackupStage("backup", { config: held }));
@@ -76,7 +76,6 @@ describe("the steps of a migration with key holders", () => {
       >;
     };
     const [without, drilled] = [await environmentOf({}), await environmentOf({ snapshotFile: "a.snap" })];
-    assert.equal(drilled[STEP_INPUT], without[STEP_INPUT]);
     assert.deepEqual(
       [without, drilled].map((one) => readStepInput(one).hasSnapshotDrill),
       [undefined, true],
@@ -161,14 +160,14 @@ for (const preview of [true, false]) {
       }
     });
 
-    it("run the step's own script with the step's own name; only land is told of the checkout", async () => {
+    it("run the step's own script with the step's own name; only the steps that read the checkout are told of it", async () => {
       for (const record of PLAN) {
         const { inputs } = commands(seen).find(({ name }) => name === nameOf(record))!;
         assert.equal(inputs["create"], record.script);
         const input = JSON.parse((inputs["environment"] as Record<string, string>)[STEP_INPUT]!) as object;
         assert.equal((input as { step: string }).step, record.id);
         assert.equal("withNext" in input, record.id === "stop", record.id);
-        assert.equal("git" in input, record.stage === "land", record.id);
+        assert.equal("git" in input, ["land-git", "resume", "zero-drift"].includes(record.id), record.id);
       }
     });
 

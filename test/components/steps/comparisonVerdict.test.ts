@@ -6,7 +6,7 @@ import {
   loadInventory,
   saveInventory,
 } from "../../../components/openbao/inventory/inventoryStore";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { compareCutover } from "../../../components/steps/cutover/compareCutover";
 import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory";
 import { served } from "../../support/comparing";
@@ -36,11 +36,11 @@ async function migrated(count = 40) {
   const hmacKey = await inventoryKey(fixture.kube, "openbao");
   const before = await takeInventory(model, "token", { hmacKey });
   for (const label of ["backup", "cutover"]) await saveInventory(fixture.kube, "openbao", label, before);
-  const context = (input: Partial<StepContext["input"]> = {}) => ({
+  const context = (input: Partial<AnyContext["input"]> = {}) => ({
     ...fixture.with(input),
     bao: served(fixture.context, model),
   });
-  const compare = (input?: Partial<StepContext["input"]>) => compareCutover.act(context(input));
+  const compare = (input?: Partial<AnyContext["input"]>) => compareCutover.act(context(input));
   return { fixture, content, model, before, hmacKey, context, compare };
 }
 

@@ -18,7 +18,7 @@ describe("a backup on this machine (hazard F65)", () => {
   });
 
   const keep = (text: string, name = file) =>
-    writeBackupFile(fixture.with({ file: name }), (draft) => {
+    writeBackupFile(fixture.context, name, (draft) => {
       writeFileSync(draft, text);
       return Promise.resolve({ sha256: createHash("sha256").update(text).digest("hex") });
     });
@@ -26,7 +26,7 @@ describe("a backup on this machine (hazard F65)", () => {
     Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]));
 
   it("does not get its name when the proof fails", async () => {
-    const failing = writeBackupFile(fixture.with({ file }), (draft) => {
+    const failing = writeBackupFile(fixture.context, file, (draft) => {
       writeFileSync(draft, "half");
       return Promise.reject(new Error("not proved"));
     });
@@ -54,7 +54,7 @@ describe("a backup on this machine (hazard F65)", () => {
   it("is written once for each name", async () => {
     await fixture.done("backup-file", { file: "a" });
     const state = async (name: string) =>
-      (await observeBackupFile(fixture.with({ file: name }), "backup-file")).state;
+      (await observeBackupFile(fixture.context, "backup-file", name)).state;
     assert.deepEqual([await state("a"), await state("b")], ["done", "todo"]);
   });
 });

@@ -3,7 +3,7 @@ import { chmodSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { compareStep } from "../../../components/steps/inventorySteps";
 import { runPhases } from "../../../components/steps/runStep";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { comparing } from "../../support/comparing";
 import type { ModelContent } from "../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../support/tempFolder";
@@ -11,7 +11,7 @@ import { rejection } from "../../support/refuses";
 
 const lose = (content: ModelContent) => delete content.kv1["top"];
 
-function asking(context: StepContext, input: Partial<StepContext["input"]>): StepContext {
+function asking(context: AnyContext, input: Partial<AnyContext["input"]>): AnyContext {
   return { ...context, input: { ...context.input, ...input } };
 }
 

@@ -2,22 +2,23 @@ import assert from "node:assert/strict";
 import { Journal, readJournalRun } from "../../../components/cluster/journal";
 import { buildEvidence } from "../../../components/run/evidence/evidence";
 import { runPhases } from "../../../components/steps/runStep";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { stepsForConfig, planSteps } from "../../../components/run/plan";
 import { passed } from "../../../components/steps/passed";
 import { StagePassed } from "../../../components/stages/stagePassed";
-import { STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
+import { STEP_INPUT } from "../../../components/run/stepInput";
 import type { Stage } from "../../../components/config/configSchema";
 import { type MethodName, MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
 import { recordResources } from "../../support/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { SECRETS, StepFixture } from "../../support/fixtures/stepContext";
+import type { AnyInput } from "../../support/stepInputs";
 
 const NS = "openbao";
 
 /** The step of a stage, in a cluster in which a program wrote the journal. */
-function stepOf(fixture: StepFixture, stage: Stage, plan = PLAN): StepContext {
+function stepOf(fixture: StepFixture, stage: Stage, plan = PLAN): AnyContext {
   const journal = new Journal(fixture.kube, NS, "tester", PLAN.program);
   const input = { ...fixture.context.input, step: `passed-${stage}`, plan, stageSteps: idsOf(stage) };
   return { ...fixture.threeVoters().context, journal, input };
@@ -129,7 +130,7 @@ describe("step passed-STAGE", () => {
       );
       const { inputs } = seen.find(({ type }) => type === "command:local:Command")!;
       const environment = inputs["environment"] as Record<string, string>;
-      const { stageSteps } = JSON.parse(environment[STEP_INPUT]!) as StepInput;
+      const { stageSteps } = JSON.parse(environment[STEP_INPUT]!) as AnyInput;
       assert.deepEqual(stageSteps, steps);
       assert.deepEqual(stageSteps, idsOf("network", config));
     });

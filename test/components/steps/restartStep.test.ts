@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../components/steps/runStep";
+import { restartSealed } from "../../../components/steps/harden/restartSealed";
 import { restartNodes } from "../../../components/steps/verify/restartNodes";
 import { WHY_NOT_RESTARTED } from "../../../components/run/unsealRounds";
 import {
@@ -231,5 +232,31 @@ describe("a move that ends with one node", () => {
       runPhases({ ...restartNodes, needsPause: false }, one.context),
       /was closed, so the server was not stopped/,
     );
+  });
+});
+
+describe("the restart after stage harden has changed the unseal method", () => {
+  /** Returns the messages of a restart after which openbao-1 stays sealed. */
+  async function messagesWith(harden: Input["harden"]): Promise<string> {
+    const { fixture, context } = cluster();
+    fixture.kube.answer("remove", `${PODS}/openbao-1`, () => {
+      fixture.servers["openbao-1"]!.seal["sealed"] = true;
+      fixture.pod("openbao-1", "openbao-1-2", READY);
+      return {};
+    });
+    const keys = () => Promise.reject(new Error("the stored key was read"));
+    const ctx = { ...context, keys, input: { ...context.input, step: "restart-sealed", harden } };
+    await runPhases(restartSealed, ctx).catch((error: Error) => fixture.said.push(error.message));
+    return fixture.said.join("\n");
+  }
+
+  it("asks the key holders once they have the key shares, although the config names a stored key", async () => {
+    const said = await messagesWith({ shares: {} } as Input["harden"]);
+    assert.match(said, /Unseal round of stage harden/);
+    assert.doesNotMatch(said, /the stored key was read/);
+  });
+
+  it("does not ask them if no key shares were made", async () => {
+    assert.doesNotMatch(await messagesWith(undefined), /Unseal round/);
   });
 });

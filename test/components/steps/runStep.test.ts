@@ -109,6 +109,7 @@ describe("the journal", () => {
     const fixture = new StepFixture("follower-2");
     const step: Step = {
       id: "follower",
+      reads: [],
       observe: () => Promise.resolve({ state: "todo", observed: {} }),
       act: () => Promise.resolve(),
       verify: () => Promise.resolve({}),

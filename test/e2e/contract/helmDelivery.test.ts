@@ -22,7 +22,7 @@ import { readRelease } from "../../../components/release/releaseReader";
 import { runHelm, upgradeArgs } from "../../../components/release/helm/runHelm";
 import { readHelm } from "../../../components/gate/deliveries/helm/readHelm";
 import { raftLayer } from "../../../components/release/values/raftLayer";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { until } from "../../../components/run/until";
 import { detectDrift } from "../../../rehearsal/standins/helmController/detectDrift";
 import { cacheDir } from "../../../rehearsal/tools/cache";
@@ -64,7 +64,7 @@ const values = {
 describe("Helm contract", function () {
   this.timeout(5 * boundMs);
   let kube: KubeClient;
-  let ctx: StepContext;
+  let ctx: AnyContext;
   const saved = { PATH: process.env["PATH"], KUBECONFIG: process.env["KUBECONFIG"] };
   const server = (kind: string) => kube.get<KubeObject & Record<string, never>>(kind);
   const configText = async () =>

@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
+import { parseInput } from "../../../components/run/stepInput";
 import { Journal } from "../../../components/cluster/journal";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
@@ -18,7 +18,7 @@ import { appliedSince, type Kustomization } from "../../../components/release/fl
 import { recordBefore, writersOf } from "../../../components/release/pause/pauseRecord";
 import { pauseAll } from "../../../components/release/pause/pausing";
 import { resumeAll } from "../../../components/steps/land/resuming";
-import { Refused, type StepContext } from "../../../components/run/step";
+import { Refused, type AnyContext } from "../../../components/run/step";
 import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
 import { waitFor } from "../../../rehearsal/cluster/waitFor";
 import { crdFolder, startFluxControllers } from "../../../rehearsal/flux/controllers";
@@ -67,7 +67,7 @@ interface Release extends KubeObject {
   let bare: string;
   let kube: KubeClient;
   let server: Server;
-  let context: StepContext;
+  let context: AnyContext;
   let controllers: { stop(): Promise<void> };
   let raft: Record<string, unknown>;
   const artifacts = new Map<string, Buffer>();
@@ -188,10 +188,10 @@ interface Release extends KubeObject {
     }
   }
 
-  function stepContext(): StepContext {
+  function stepContext(): AnyContext {
     return {
       place: { stack: "dev", namespace: NS },
-      input: {
+      input: parseInput({
         step: "resume",
         namespace: NS,
         release: "openbao",
@@ -201,8 +201,7 @@ interface Release extends KubeObject {
         podTimeoutSeconds: BOUND,
         copyTimeoutSeconds: BOUND,
         volatile: [],
-        method: MIGRATION_METHODS.migrate,
-      },
+      }),
       kube,
       journal: new Journal(kube, NS, "tester"),
       startedJobs: new Set(),

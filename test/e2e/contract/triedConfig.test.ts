@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { kubeClient } from "../../../components/cluster/kubeClient";
 import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
 import { configValue } from "../../../components/openbao/config/configValue";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { refuseUntriedConfig } from "../../../components/steps/cutover/triedConfig";
 import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
 import { cacheDir } from "../../../rehearsal/tools/cache";
@@ -39,7 +39,7 @@ function apply(config: string): void {
 
 describe("a rendered config that no trial has seen", function () {
   this.timeout(240_000);
-  let ctx: StepContext;
+  let ctx: AnyContext;
 
   before(() => {
     const config = new KubeConfig();

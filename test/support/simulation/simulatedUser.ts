@@ -23,10 +23,10 @@ import { record } from "../../../components/openbao/openBaoStatus";
 import { deliveryOf } from "../../../components/release/deliveryOf";
 import { merged } from "../../../components/release/values/mergeValues";
 import { AwaitedMerge } from "../../../components/run/awaitedMerge";
-import { stepInput } from "../../../components/run/inputFromConfig";
+import { COMMAND_READS } from "../../../components/cli/commandContext";
 import { rollbackAttemptTime, stageName } from "../../../components/run/rollbackState";
-import { Refused, type StepContext, type Step } from "../../../components/run/step";
-import { readStepInput, STEP_INPUT, type StepInput } from "../../../components/run/stepInput";
+import { Refused, type AnyContext, type Step } from "../../../components/run/step";
+import { buildInput, parseInput, readStepInput } from "../../../components/run/stepInput";
 import { loadStep } from "../../../components/steps/loadStep";
 import { runWithNext } from "../../../components/steps/runStep";
 import { configOf, NS, POLICIES, RELEASE } from "../fixtures/gateFixture";
@@ -36,6 +36,7 @@ import type { Recorded } from "../recordResources";
 import { finishedPodsOnClaims } from "../../../rehearsal/cluster/finishedPods";
 import { FaultyProcess, type Fault } from "./faultyProcess";
 import type { SimulatedCluster } from "./simulatedCluster";
+import type { AnyInput } from "../stepInputs";
 
 /** Pulumi's SDK takes longer to declare the resources than the steps take to run, so equal previews share them. */
 const declared = new Map<string, Recorded[]>();
@@ -194,14 +195,12 @@ export class SimulatedUser {
 
   private command(work: typeof unseal): Promise<number> {
     const config = configOf(this.config);
-    const input = readStepInput({
-      [STEP_INPUT]: JSON.stringify(stepInput("unseal-command", config, "verify")),
-    });
+    const input = parseInput(buildInput("unseal-command", COMMAND_READS, config));
     const readFacts = async () => (await readStatusFacts(config, this.access, () => true)).facts;
     return work({ config, log: this.read, readFacts, withLease: (locked) => locked(this.context(input)) });
   }
 
-  private context(input: StepInput): StepContext {
+  private context(input: AnyInput): AnyContext {
     const { kube, bao } = this.process;
     const holder = `run-${this.runs}`;
     return underLease({
@@ -214,7 +213,7 @@ export class SimulatedUser {
   }
 
   /** Does what a run asks for a moment later, even if that run has died meanwhile. */
-  private readonly read: StepContext["log"] = (message, remedy = [], kind) => {
+  private readonly read: AnyContext["log"] = (message, remedy = [], kind) => {
     const { cluster } = this;
     if (kind?.type === "key-shares") setTimeout(() => cluster.servers.unseal(kind.target), 500);
     const shown = partsOf(remedy).find((part) => typeof part === "object" && "snippet" in part);

@@ -1,6 +1,6 @@
 // A colleague who takes a migration over on another machine, without any file of the first operator.
 import { readKeys, readToken } from "../../../components/openbao/keys/keySource";
-import type { StepContext } from "../../../components/run/step";
+import type { AnyContext } from "../../../components/run/step";
 import { keyFileWith } from "../fixtures/keyFiles";
 import type { Input } from "../fixtures/stepContext";
 
@@ -14,7 +14,7 @@ export const WITHOUT_TOKEN: Readonly<Record<string, () => { tokenFile?: string }
 };
 
 /** Returns a context that reads the key and the token from where these settings say, as a real step does. */
-export function asColleague(ctx: StepContext, settings: Input = {}): StepContext {
+export function asColleague(ctx: AnyContext, settings: Input = {}): AnyContext {
   const input = { ...ctx.input, ...settings };
   return { ...ctx, input, keys: () => readKeys(ctx.kube, input), token: () => readToken(ctx.kube, input) };
 }

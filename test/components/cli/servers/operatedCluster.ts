@@ -5,7 +5,7 @@ import { Journal } from "../../../../components/cluster/journal";
 import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
 import { conceal } from "../../../../components/openbao/keys/concealed";
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { intercepted, type FakeServer } from "../../../support/fakes/fakeOpenBao";
 import { logTo } from "../../../support/printed";
 import {
@@ -37,7 +37,7 @@ export class OperatedCluster {
   onEvent: (event: string) => unknown = () => undefined;
   /** The ordinals of the servers that reject the key. */
   rejecting: number[] = [];
-  overrides: Partial<StepContext> = {};
+  overrides: Partial<AnyContext> = {};
   private readonly ordinals: number[];
   private tag = "2.4.0";
   private revision = 0;
@@ -115,7 +115,7 @@ export class OperatedCluster {
     const { replicas, fixture } = this;
     const config = { ...configOf({ stage: "land", replicas, ...values }), podTimeoutSeconds: 2 };
     const log = logTo(this.said);
-    const ctx: StepContext = {
+    const ctx: AnyContext = {
       ...new StepFixture("unseal-command").with({ replicas }),
       kube: fixture.kube,
       journal: new Journal(fixture.kube, "openbao", "tester"),

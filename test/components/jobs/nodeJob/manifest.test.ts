@@ -4,7 +4,7 @@ import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { buildJob, startJob } from "../../../../components/jobs/nodeJob";
 import { carryJob, fileCopyJob, finalSnapshotJob, trialJob } from "../../../../components/jobs/stepJobs";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import { storedInput } from "../../../support/stepInputs";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { configOf } from "../../../support/fixtures/gateFixture";
 import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
@@ -80,7 +80,7 @@ describe("the pod of a Job", () => {
 
   it("has the resources of the config in each container, since a quota asks all for them (F59)", async () => {
     const jobResources = { requests: { cpu: "100m" }, limits: { memory: "2Gi" } };
-    const written = stepInput("carry", configOf({ jobResources, jobImage: "tools" }), "cutover");
+    const written = storedInput("carry", configOf({ jobResources, jobImage: "tools" }));
     const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
     const { context } = new StepFixture("carry").statefulSet(1);
     const made = (await startJob({ ...context, input }, carryJob(input, {}))) as V1Job;

@@ -6,7 +6,7 @@ import { raftConfig } from "../../../../components/openbao/config/raftConfig";
 import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import { stepInput } from "../../../support/stepInputs";
 import { withSecondFile } from "../../gate/checks/planted/clientHazards";
 import { server } from "../../gate/checks/planted/hazardParts";
 import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/gateFixture";
@@ -49,11 +49,7 @@ describe("the cache in the Raft config (F118)", () => {
 
   it("stays on with the config key keepCache, for Pulumi and for the steps", async () => {
     const config = configOf({ keepCache: true });
-    for (const settings of [
-      config,
-      stepInput("stop", config, "cutover"),
-      stepInput("trial", config, "backup"),
-    ])
+    for (const settings of [config, stepInput("stop", config), stepInput("trial", config)])
       assert.equal(cacheSetting(await target(TRANSIT, undefined, settings)), "not-set");
   });
 

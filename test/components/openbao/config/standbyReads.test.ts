@@ -11,7 +11,7 @@ import {
 import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import { stepInput } from "../../../support/stepInputs";
 import { withSecondFile } from "../../gate/checks/planted/clientHazards";
 import { server } from "../../gate/checks/planted/hazardParts";
 import {
@@ -65,9 +65,9 @@ describe("reads on standbys in the Raft config (F112)", () => {
 
   it("are left alone with the config key standbyReads, by Pulumi and by step stop", async () => {
     const config = configOf({ standbyReads: true });
-    for (const settings of [config, stepInput("stop", config, "cutover")])
+    for (const settings of [config, stepInput("stop", config)])
       assert.doesNotMatch(await target(standaloneFixture(), settings), /standby/);
-    assert.ok(!("standbyReads" in stepInput("stop", configOf(), "cutover")));
+    assert.ok(!("standbyReads" in stepInput("stop", configOf())));
   });
 
   for (const wasLeftOut of [true, false])

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readJournal } from "../../../../components/cluster/journal";
 import { readKeys, readToken } from "../../../../components/openbao/keys/keySource";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { waitForSealStatus } from "../../../../components/server/serverWaits";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
@@ -21,12 +21,12 @@ const TOKEN = "s.0123456789abcdefghijklmn";
 function withKeyFile(
   fixture: StepFixture,
   keyFile = keyFileWith(initOutput(keyShares(), TOKEN)),
-): StepContext {
+): AnyContext {
   const ctx = fixture.with({ keyFile });
   return { ...ctx, keys: () => readKeys(ctx.kube, ctx.input) };
 }
 
-async function unseal(ctx: StepContext, server: SharedServer): Promise<void> {
+async function unseal(ctx: AnyContext, server: SharedServer): Promise<void> {
   const own = { ...ctx, bao: () => server };
   await ensureUnsealed(own, "openbao-0", await waitForSealStatus(own, "openbao-0"));
 }

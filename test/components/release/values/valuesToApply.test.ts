@@ -24,8 +24,8 @@ async function renderedFrom(
   return fixture;
 }
 
-async function said(fixture: ExternalFixture, values: object = THREE, input = {}): Promise<string> {
-  await showValues(fixture.with(input), "Available.", "set", values);
+async function said(fixture: ExternalFixture, values: object = THREE, valuesFile?: string): Promise<string> {
+  await showValues(fixture.context, "Available.", "set", values, valuesFile);
   return fixture.said.join("\n");
 }
 
@@ -62,10 +62,7 @@ describe("the Helm values that the user is asked to apply", () => {
 
   it("go to valuesFile together with the values for Raft, so that the file is never a part of them", async () => {
     const valuesFile = join(tempFolder("values"), "values.yaml");
-    assert.match(
-      await said(await renderedFrom({ chart: "platform" }), THREE, { valuesFile }),
-      /values\.yaml/,
-    );
+    assert.match(await said(await renderedFrom({ chart: "platform" }), THREE, valuesFile), /values\.yaml/);
     assert.deepEqual(parse(readFileSync(valuesFile, "utf8")), {
       bao: merged(raftLayer(RAFT, "external"), { server: { ha: { replicas: 3 } } }),
     });
@@ -74,7 +71,7 @@ describe("the Helm values that the user is asked to apply", () => {
 
   it("do not go to valuesFile if they are to be removed", async () => {
     const valuesFile = join(tempFolder("values"), "values.yaml");
-    await showValues((await renderedFrom({ chart: "bao" })).with({ valuesFile }), "", "undo", THREE);
+    await showValues((await renderedFrom({ chart: "bao" })).context, "", "undo", THREE, valuesFile);
     assert.equal(existsSync(valuesFile), false);
   });
 

@@ -11,7 +11,7 @@ import { runGate } from "../../../../components/gate/gate";
 import { formatReport } from "../../../../components/gate/report";
 import { parseStageArguments } from "../../../../components/cli/stage/stageArguments";
 import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import { storedInput } from "../../../support/stepInputs";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { propertyRuns } from "../../../support/propertyRuns";
 import { evidence } from "../../../support/fixtures/evidenceBuilder";
@@ -76,13 +76,13 @@ describe("hostile config values", () => {
           const result = parseConfig({ stage: "network", ...values });
           if (!result.ok) continue;
           accepted++;
-          const input = stepInput("stop", result.config, "land");
+          const input = { ...storedInput("land-git", result.config), ...storedInput("trial", result.config) };
           const environment = JSON.stringify(input);
           // An environment variable cannot hold NUL, and a line break could end a line of a log.
           assert.doesNotMatch(environment, /[\u0000-\u001f]/);
           const read = readStepInput({ [STEP_INPUT]: environment });
-          const defaults = { method: MIGRATION_METHODS.migrate, unseal: "secret", unsealTimeoutSeconds: 3600 };
-          assert.deepEqual(read, { ...input, ...defaults });
+          const { path, ...others } = input;
+          assert.deepEqual(read, { ...others, method: MIGRATION_METHODS[path as "migrate"] });
         }
       }),
       propertyRuns(5_000),

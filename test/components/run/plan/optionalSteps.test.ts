@@ -3,7 +3,7 @@ import { parseConfig } from "../../../../config";
 import { optionalPermissions } from "../../../../components/gate/permissions/optionalPermissions";
 import { permissionName } from "../../../../components/cluster/permission";
 import { planSteps, stepsForConfig } from "../../../../components/run/plan";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import { stepInput } from "../../../support/stepInputs";
 import { FakeKube } from "../../../support/fakes/fakeKube";
 import { RESEED } from "../../../support/fixtures/carryFixtures";
 import { configOf } from "../../../support/fixtures/gateFixture";
@@ -57,15 +57,15 @@ describe("steps that only some configs ask for", () => {
 
   it("alone get their values, so that no other step runs again for them", () => {
     const config = configOf({ ...TALOS, ...SAMPLE });
-    const plain = stepInput("services", configOf(), "verify");
-    assert.deepEqual(stepInput("services", config, "verify"), plain);
-    assert.deepEqual(stepInput("talos-firewall", config, "network").talos, config.talos);
-    assert.deepEqual(stepInput("external-secrets", config, "verify").externalSecrets, config.externalSecrets);
+    const plain = stepInput("services", configOf());
+    assert.deepEqual(stepInput("services", config), plain);
+    assert.deepEqual(stepInput("talos-firewall", config).talos, config.talos);
+    assert.deepEqual(stepInput("external-secrets", config).externalSecrets, config.externalSecrets);
   });
 
   it("get what people have accepted wherever two inventories are compared or the issuer is checked, and nowhere else", () => {
     const config = configOf({ inventory: { accepted: ["0123abcd"], namesFile: "names" } });
-    const told = planSteps(3).filter(({ id, stage }) => stepInput(id, config, stage).accepted !== undefined);
+    const told = planSteps(3).filter(({ id }) => stepInput(id, config).accepted !== undefined);
     assert.deepEqual(
       told.map(({ id }) => id),
       [
@@ -79,6 +79,8 @@ describe("steps that only some configs ask for", () => {
         "snapshot-drill",
         "compare-hardened",
         "rollback-trial",
+        "rollback-stop",
+        "rollback-swap",
         "rollback-issuer",
         "rollback-compare",
       ],

@@ -5,7 +5,7 @@ import {
   type OpenBao,
   type OpenBaoReply,
 } from "../../../../components/openbao/openBaoClient";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { unsealPod } from "../../../../components/server/unseal/giveKey";
 import { readServerState } from "../../../../components/server/serverState";
 import { StepFixture } from "../../../support/fixtures/stepContext";
@@ -17,7 +17,7 @@ import { LeaseHeld } from "../../../../components/cluster/lease";
 function sealedServer(
   replies: readonly number[],
   opensAt: number,
-): { ctx: StepContext; calls: () => number; asked: ReadonlySet<string> } {
+): { ctx: AnyContext; calls: () => number; asked: ReadonlySet<string> } {
   let calls = 0;
   const fixture = new StepFixture("unseal-0").onRaft({ sealed: true });
   const bao: OpenBao = {
@@ -102,7 +102,7 @@ describe("a pod whose postStart hook still waits (phase Pending)", () => {
 
 describe("a look at openbao-0", () => {
   /** Fails the first `silent` calls with `cause`, then answers. */
-  function lateServer(silent: number, cause: Error): { ctx: StepContext; calls: () => number } {
+  function lateServer(silent: number, cause: Error): { ctx: AnyContext; calls: () => number } {
     let calls = 0;
     const fixture = new StepFixture("unseal-0").onRaft({ sealed: false });
     const bao: OpenBao = {

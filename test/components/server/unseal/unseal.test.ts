@@ -9,7 +9,7 @@ import {
 } from "../../../../components/openbao/inventory/inventoryStore";
 import { keyFingerprint } from "../../../../components/openbao/keys/proveKey";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { hasProvenKey } from "../../../../components/server/unseal/provenKey";
 import { ensureUnsealed } from "../../../../components/server/unseal/unseal";
 import { waitForSealStatus } from "../../../../components/server/serverWaits";
@@ -29,7 +29,7 @@ const NAMES = ["a", "b", "c"];
 const KEY_SECRET = { name: "openbao-unseal", unsealKey: NAMES, rootToken: "root-token" };
 
 /** `key Secret` holds these shares, by the names a, b and c. */
-function sharing(fixture: StepFixture, shares = keyShares()): StepContext {
+function sharing(fixture: StepFixture, shares = keyShares()): AnyContext {
   const data = Object.fromEntries(
     NAMES.map((name, at) => [name, Buffer.from(shares[at]!).toString("base64")]),
   );
@@ -42,7 +42,7 @@ function sharing(fixture: StepFixture, shares = keyShares()): StepContext {
 }
 
 /** Opens openbao-0, and keeps what the run says. */
-async function open(ctx: StepContext, server: SharedServer, during = () => {}): Promise<string[]> {
+async function open(ctx: AnyContext, server: SharedServer, during = () => {}): Promise<string[]> {
   const said: string[] = [];
   const own = { ...ctx, bao: () => server, log: logTo(said) };
   const opened = ensureUnsealed(own, "openbao-0", await waitForSealStatus(own, "openbao-0"));
@@ -123,7 +123,7 @@ describe("several key shares in the key Secret", () => {
 describe("key shares that people hold", () => {
   simulateTime();
 
-  const held = (step = "unseal-0", seconds = 20): StepContext => {
+  const held = (step = "unseal-0", seconds = 20): AnyContext => {
     const { context } = new StepFixture(step);
     const input = { ...context.input, unseal: "people" as const, unsealTimeoutSeconds: seconds };
     return { ...context, input, keys: () => assert.fail("no key of the Secret is read") };

@@ -12,11 +12,14 @@ describe("step backup-file", () => {
 
   it("says that it writes nothing once the data is on Raft", async () => {
     const fixture = pausedOnRaft("backup-file");
-    const { result } = await runPhases(backupFile, fixture.with({ file: join(folder, "b") }));
+    const { result } = await runPhases(backupFile, fixture.with({ backupFile: join(folder, "b") }));
     assert.deepEqual([result, readdirSync(folder)], ["already-done", []]);
     assert.match(fixture.said.join(), /no backup file is written/);
   });
 
   it("is refused without a checked copy (hazard I18)", () =>
-    refuses(runPhases(backupFile, new StepFixture("backup-file").with({ file: join(folder, "b") })), "F72"));
+    refuses(
+      runPhases(backupFile, new StepFixture("backup-file").with({ backupFile: join(folder, "b") })),
+      "F72",
+    ));
 });

@@ -4,7 +4,7 @@ import { readKeySecret } from "../../../../components/openbao/keys/keySecret";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { buildJob } from "../../../../components/jobs/nodeJob";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { keyProof } from "../../../../components/steps/backup/keyProof";
 import { keyProofJob } from "../../../../components/jobs/stepJobs";
 import { podOfJob } from "../../../support/jobsEnd";
@@ -107,7 +107,7 @@ describe("step key-proof (hazard F24)", () => {
     const SECRETS = "/api/v1/namespaces/openbao/secrets";
 
     /** The keys come from the Secret, as in a real run. */
-    function withSecret(fixture: StepFixture): StepContext {
+    function withSecret(fixture: StepFixture): AnyContext {
       fixture.kube.put(KEY_SECRET, keySecretOf(STEP_KEY, "test-token"));
       const { input } = fixture.context;
       return { ...fixture.context, keys: () => readKeySecret(fixture.kube, "openbao", input.keySecret) };

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { randomBytes } from "node:crypto";
 import { JOURNAL_NAME } from "../../../../components/cluster/journal";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { snapshot } from "../../../../components/steps/backup/snapshot";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
@@ -146,7 +146,7 @@ describe("step snapshot with a file at hand", () => {
   const folder = tempFolder("snapshot-step");
   const file = join(folder, "one.snap");
 
-  function context(fixture: StepFixture, key: string, maxAgeHours: number): StepContext {
+  function context(fixture: StepFixture, key: string, maxAgeHours: number): AnyContext {
     const ctx = fixture.on("restore-file", { snapshot: { file, from: "file", maxAgeHours } });
     return { ...ctx, keys: () => Promise.resolve(concealedKeys({ unsealKey: key, rootToken: "t" })) };
   }

@@ -8,7 +8,7 @@ import {
   loadInventory,
   saveInventory,
 } from "../../../../components/openbao/inventory/inventoryStore";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { trial } from "../../../../components/steps/backup/trial";
 import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob";
 import { served } from "../../../support/comparing";
@@ -47,8 +47,8 @@ async function listed({ hasPlugin = true, more = {} } = {}) {
   const { jobs, ends, copy } = trialJobs(fixture, (_job, start) =>
     start === 4 ? plugins : start === 3 ? file : raft,
   );
-  const run = async (input: Partial<StepContext["input"]> = {}) => {
-    const context: StepContext = {
+  const run = async (input: Partial<AnyContext["input"]> = {}) => {
+    const context: AnyContext = {
       ...fixture.with(input),
       bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)),
     };
@@ -207,7 +207,7 @@ describe("a storage entry that does not open on the trial's copy (F119)", () => 
 describe("the trial of stage cutover", () => {
   /** Runs the trial of stage backup, and the steps of stage cutover that come before its trial. */
   async function afterTrial(
-    input: Partial<StepContext["input"]> = {},
+    input: Partial<AnyContext["input"]> = {},
     changed: object = {},
     hasPlugin = false,
   ) {

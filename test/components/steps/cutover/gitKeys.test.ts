@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { MethodName } from "../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../components/steps/runStep";
-import { Refused, type StepContext } from "../../../../components/run/step";
+import { Refused, type AnyContext } from "../../../../components/run/step";
 import { gitKeys } from "../../../../components/steps/cutover/gitKeys";
 import { filesWith, encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
 import { base64, EmptyStoreFixture } from "../../../support/fixtures/emptyStoreFixture";
@@ -44,7 +44,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     made.commitAll();
   }
 
-  function context(method: MethodName = "reseed"): StepContext {
+  function context(method: MethodName = "reseed"): AnyContext {
     const { checkout, branch, helmRelease, replicasVariable } = made.plan;
     const git = { checkout, branch, helmRelease, replicasVariable, push, keySecret: FILE };
     return empty.on(method, { git });

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { inspect } from "node:util";
 import { OpenBaoUnreachable, NoAnswer } from "../../../../components/openbao/openBaoClient";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { restore } from "../../../../components/steps/cutover/restore";
 import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
 import {
@@ -28,7 +28,7 @@ describe("step restore", () => {
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 
   /** Runs the step, and keeps all that it tells anybody: log lines, result or error, and writes to the cluster. */
-  async function run(other: Partial<StepContext> = {}) {
+  async function run(other: Partial<AnyContext> = {}) {
     try {
       const result = await runPhases(restore, { ...empty.context, ...other });
       told.push(JSON.stringify(result));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
 import { valuesRecord } from "../../../../components/release/values/originalValues";
-import { Refused, type StepContext } from "../../../../components/run/step";
+import { Refused, type AnyContext } from "../../../../components/run/step";
 import { renderedText, rendersRaft } from "../../../../components/server/renderedConfig";
 import { stop } from "../../../../components/steps/cutover/stop";
 import { withdrawAfter } from "../../../../components/steps/cutover/withdrawRaftValues";
@@ -18,7 +18,7 @@ import { fixtures } from "../../../support/fixtures/stepFixtures";
 import { node } from "../../../support/fixtures/workloadObjects";
 import { refuses } from "../../../support/refuses";
 
-async function failWith(context: StepContext, error: Error = new Refused("no", "F117")): Promise<never> {
+async function failWith(context: AnyContext, error: Error = new Refused("no", "F117")): Promise<never> {
   await withdrawAfter(context, error);
   throw error;
 }

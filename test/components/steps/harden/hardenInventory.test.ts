@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { Journal } from "../../../../components/cluster/journal";
 import type { OpenBao } from "../../../../components/openbao/openBaoClient";
-import type { Step, StepContext } from "../../../../components/run/step";
-import { stepInput } from "../../../../components/run/inputFromConfig";
+import type { Step, AnyContext } from "../../../../components/run/step";
+import { stepInput } from "../../../support/stepInputs";
 import { compareHardened } from "../../../../components/steps/harden/compareHardened";
 import { hardenInventory } from "../../../../components/steps/harden/hardenInventory";
 import { hardenShares } from "../../../../components/steps/harden/hardenShares";
@@ -31,7 +31,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
   });
 
   /** One step in the `pulumi up` of this name. */
-  function run(holder: string, step: Step, input: Partial<StepContext["input"]> = {}) {
+  function run(holder: string, step: Step, input: Partial<AnyContext["input"]> = {}) {
     const { context } = seals;
     return runPhases(step, {
       ...context,
@@ -44,7 +44,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
   }
 
   /** Lets people's token be made, and ends the run before any key share is. */
-  function killedAtRotation(bao: StepContext["bao"]): StepContext["bao"] {
+  function killedAtRotation(bao: AnyContext["bao"]): AnyContext["bao"] {
     const request =
       (server: OpenBao): OpenBao["request"] =>
       async (method, path, call) => {
@@ -88,7 +88,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     );
     const [, id = ""] = /^lost: kv1 item (\S{8}):/.exec(said.find((line) => line.startsWith("lost")) ?? "")!;
     const inventory = { accepted: [id], namesFile: "/tmp/names" };
-    const { accepted, namesFile } = stepInput("compare-hardened", configOf({ inventory }), "harden");
+    const { accepted, namesFile } = stepInput("compare-hardened", configOf({ inventory }));
     assert.equal(namesFile, inventory.namesFile);
     assert.equal((await run("third", compareHardened, { accepted })).observed["excused"], 1);
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { land } from "../../../../components/checkout/landing";
 import { sealValues } from "../../../../components/steps/harden/sealValues";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { STATIC } from "../../../../rehearsal/source/sealValues";
 import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
 import { StepFixture, RELEASE, STATEFUL_SET } from "../../../support/fixtures/stepContext";
@@ -19,7 +19,7 @@ type Values = {
 /** A landed move, whose chart is rendered again each time that the values change. */
 class Landed {
   readonly fixture = new StepFixture("seal-values");
-  context!: StepContext;
+  context!: AnyContext;
   checkout!: LandingCheckout;
 
   async make(strategy = "OnDelete"): Promise<this> {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import { compareStep } from "../../../../components/steps/inventorySteps";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { comparing } from "../../../support/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
@@ -15,7 +15,7 @@ const NO_LEADER = {
 };
 
 /** The active node answers so to its reads of the content for which `lost` says so. */
-function deposed(ctx: StepContext, lost: (read: number) => boolean, answer: object = REDIRECT): StepContext {
+function deposed(ctx: AnyContext, lost: (read: number) => boolean, answer: object = REDIRECT): AnyContext {
   let read = 0;
   const bao = intercepted(ctx, ({ path }) =>
     path.startsWith("/v1/secret/") && lost(++read) ? (answer as OpenBaoReply) : undefined,

@@ -4,7 +4,7 @@ import { TOKENS } from "../../../../components/openbao/inventory/compareInventor
 import { loadInventory, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
 import { compareStep, inventoryStep } from "../../../../components/steps/inventorySteps";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { compareCutover } from "../../../../components/steps/cutover/compareCutover";
 import { comparing } from "../../../support/comparing";
 import type { ModelContent } from "../../../support/fakes/modelOpenBao";
@@ -62,7 +62,7 @@ describe("tokens and leases after the move (F23)", () => {
     counted: { tokens: number; leases: number },
     tokens: string[],
     label = "cutover",
-  ): Promise<{ context: StepContext; said: string[] }> {
+  ): Promise<{ context: AnyContext; said: string[] }> {
     const fixture = await comparing((content) => (content.tokens = tokens));
     const { kube } = fixture.context;
     const before = (await loadInventory(kube, "openbao", "cutover"))!;

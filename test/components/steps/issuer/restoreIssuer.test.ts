@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy";
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import { pendingIssuers } from "../../../../components/run/issuerRecord";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { unseal } from "../../../../components/steps/cutover/unseal";
 import { recordOldIssuers, recordRaftIssuers } from "../../../../components/steps/issuer/recordIssuers";
 import { restoreIssuer } from "../../../../components/steps/issuer/restoreIssuer";
@@ -36,7 +36,7 @@ async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEA
     server.writes++;
     return ok({});
   });
-  const context = (input: Input = {}): StepContext => ({
+  const context = (input: Input = {}): AnyContext => ({
     ...fixture.with(input),
     bao: (pod) => (pod === "trial" ? copy() : real(pod)),
   });

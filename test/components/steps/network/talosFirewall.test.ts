@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { armFailpoint, FAILPOINT } from "../../../../components/cluster/failpoint";
 import { runPhases } from "../../../../components/steps/runStep";
-import { Refused, type StepContext } from "../../../../components/run/step";
+import { Refused, type AnyContext } from "../../../../components/run/step";
 import { talosFirewall } from "../../../../components/steps/network/talosFirewall";
 import { TalosctlError } from "../../../../components/steps/network/talosctl";
 import { FakeTalosctl, type FakeNode } from "./fakeTalosctl";
@@ -16,7 +16,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
   let talosctl: FakeTalosctl;
   afterEach(() => talosctl.remove());
 
-  function fixture(nodes: Readonly<Record<string, FakeNode>>): StepContext {
+  function fixture(nodes: Readonly<Record<string, FakeNode>>): AnyContext {
     talosctl = new FakeTalosctl(nodes, SUBNETS);
     const { context } = new StepFixture("talos-firewall");
     const talos = { nodeSubnets: SUBNETS, nodes: Object.keys(nodes) };
@@ -71,7 +71,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     });
   }
 
-  async function refusal(context: StepContext): Promise<string> {
+  async function refusal(context: AnyContext): Promise<string> {
     const error: unknown = await runPhases(talosFirewall, context).then(
       () => undefined,
       (thrown: unknown) => thrown,

@@ -3,14 +3,14 @@ import { mock } from "node:test";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { rollbackCompare } from "../../../../components/steps/rollback/rollbackCompare";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
 /** Back on file storage, with an inventory that was taken of Raft; `later` are steps that were done after that. */
-async function back(...later: string[]): Promise<StepContext & { content: ModelContent }> {
+async function back(...later: string[]): Promise<AnyContext & { content: ModelContent }> {
   const fixture = new StepFixture("rollback-compare");
   const { kube, context } = fixture;
   const model = new ModelOpenBao(modelContent());

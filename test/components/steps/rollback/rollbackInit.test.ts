@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { keyBackupName } from "../../../../components/openbao/keys/keySecretWriter";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { rollbackInit } from "../../../../components/steps/rollback/rollbackInit";
 import { CLAIM, keySecretOf } from "../../../support/fixtures/emptyStoreFixture";
 import { KEY_SECRET, type StepFixture, SECRETS } from "../../../support/fixtures/stepContext";
@@ -13,7 +13,7 @@ const COPY = keyBackupName({ name: "openbao-unseal", unsealKey: "unseal-key", ro
 const keys = (of: string) => keySecretOf(`unseal-key of ${of}`, `root-token of ${of}`);
 
 /** After a reseed from file storage, with the store of the reseed put aside. */
-async function reseeded(): Promise<{ fixture: StepFixture; context: StepContext }> {
+async function reseeded(): Promise<{ fixture: StepFixture; context: AnyContext }> {
   const fixture = noServer(moved("rollback-init"));
   fixture.kube.put(`${SECRETS}/${COPY}`, keys("the source"));
   fixture.kube.put(KEY_SECRET, keys("the reseed"));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { rollbackState } from "../../../../components/run/rollbackState";
 import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey";
 import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext";
@@ -19,7 +19,7 @@ describe("the keys of the file storage that a reseed is taken back to (F24)", ()
   const other = sealedStore();
 
   /** Three nodes serve from the new store; the Job finds the old one's entries. */
-  async function reseeded(copied?: string): Promise<{ fixture: StepFixture; context: StepContext }> {
+  async function reseeded(copied?: string): Promise<{ fixture: StepFixture; context: AnyContext }> {
     const fixture = moved("rollback-key");
     provesKeys(fixture, store);
     fixture.kube.put(KEY_SECRET, keys(other.key));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../../components/steps/runStep";
-import type { StepContext } from "../../../../components/run/step";
+import type { AnyContext } from "../../../../components/run/step";
 import { externalSecrets, FORCE_SYNC } from "../../../../components/steps/verify/externalSecrets";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { rejection } from "../../../support/refuses";
@@ -29,7 +29,7 @@ function fixture(after: Status | undefined, version = "v1") {
     if (write.path === path && write.verb === "mergePatch" && after !== undefined)
       kube.put(path, { ...kube.peek<object>(path), status: after });
   });
-  const ctx: StepContext = {
+  const ctx: AnyContext = {
     ...context,
     input: { ...context.input, podTimeoutSeconds: 0.3, externalSecrets: [SAMPLE] },
   };

@@ -92,7 +92,7 @@ describe("the drill's comparison on a server that is in use", () => {
 describe("a snapshot is refused with nothing written", () => {
   const folder = tempFolder("drill");
   const saved = (fixture: StepFixture) =>
-    saveVerifiedSnapshot(fixture.with({ file: join(folder, "a.snap") }));
+    saveVerifiedSnapshot(fixture.with({ snapshotFile: join(folder, "a.snap") }));
   afterEach(() => assert.deepEqual(readdirSync(folder), []));
 
   it("of file storage (hazard H2)", () =>

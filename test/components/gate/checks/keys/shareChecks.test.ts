@@ -4,7 +4,7 @@ import { parseConfig } from "../../../../../components/config/readConfig";
 import { planPartsOf } from "../../../../../components/gate/derived/planParts";
 import { formatReport } from "../../../../../components/gate/report";
 import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
-import { stepInput } from "../../../../../components/run/inputFromConfig";
+import { stepInput } from "../../../../support/stepInputs";
 import { keySecretVersion } from "../../../../../components/stages/backupStage";
 import {
   configOf,
@@ -108,8 +108,8 @@ describe("the gate with a key file", () => {
       planPartsOf(state, configOf({ keyFile })),
       planPartsOf(state, configOf({ keyFile: "other" })),
     );
-    assert.deepEqual(stepInput("stop", configOf({ keyFile }), "cutover"), {
-      ...stepInput("stop", configOf({}), "cutover"),
+    assert.deepEqual(stepInput("stop", configOf({ keyFile })), {
+      ...stepInput("stop", configOf({})),
       keyFile,
     });
   });

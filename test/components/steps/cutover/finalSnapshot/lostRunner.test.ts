@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { MIGRATION_METHODS } from "../../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../../components/steps/runStep";
-import type { Step, StepContext } from "../../../../../components/run/step";
+import type { Step, AnyContext } from "../../../../../components/run/step";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
 import { restore } from "../../../../../components/steps/cutover/restore";
 import { snapshot } from "../../../../../components/steps/backup/snapshot";
@@ -119,8 +119,11 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
   });
 
   const first = () => empty.done("snapshot", { file: empty.file, sha256: empty.digest });
-  const run = (other: Partial<StepContext> = {}) => {
-    const input = { ...empty.context.input, method: MIGRATION_METHODS["restore-file"] } as StepContext["input"];
+  const run = (other: Partial<AnyContext> = {}) => {
+    const input = {
+      ...empty.context.input,
+      method: MIGRATION_METHODS["restore-file"],
+    } as AnyContext["input"];
     return runPhases(restore, { ...empty.context, ...other, input });
   };
   const sent = () =>

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import assert from "node:assert/strict";
 import type { V1Job } from "@kubernetes/client-node";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
-import type { StepContext } from "../../../../../components/run/step";
+import type { AnyContext } from "../../../../../components/run/step";
 import { runPhases } from "../../../../../components/steps/runStep";
 import { StepFixture, RAFT_VALUES, JOBS, pausedOnRaft } from "../../../../support/fixtures/stepContext";
 import { refusesToAct, refuses } from "../../../../support/refuses";
@@ -13,7 +13,7 @@ import { tempFolder } from "../../../../support/tempFolder";
 async function stopped(
   file: string,
   facts: object = {},
-): Promise<{ fixture: StepFixture; context: StepContext }> {
+): Promise<{ fixture: StepFixture; context: AnyContext }> {
   const fixture = new StepFixture("final-snapshot").release(RAFT_VALUES, true).rendered("raft");
   fixture.stopped();
   await fixture.done("snapshot", {

@@ -6,7 +6,7 @@ import { MIGRATION_METHODS } from "../../../../../components/config/migrationMet
 import type { OpenBaoStream } from "../../../../../components/openbao/openBaoClient";
 import { provenKey } from "../../../../../components/server/unseal/provenKey";
 import { runPhases } from "../../../../../components/steps/runStep";
-import type { Step, StepContext } from "../../../../../components/run/step";
+import type { Step, AnyContext } from "../../../../../components/run/step";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
 import { setAside } from "../../../../../components/steps/cutover/setAside";
 import { JOBS, RAFT_VALUES, StepFixture } from "../../../../support/fixtures/stepContext";
@@ -56,7 +56,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     const input = { ...fixture.context.input, step: step.id, method: MIGRATION_METHODS.restore, snapshot };
     return runPhases(step, {
       ...fixture.context,
-      input: input as StepContext["input"],
+      input: input as AnyContext["input"],
       bao: () => server,
       keys: () => Promise.resolve(concealedKeys(KEYS)),
       token: () => Promise.resolve(conceal(KEYS.rootToken)),
@@ -93,7 +93,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
 
   it("has its key noted with the snapshot: another one opens no follower (F26)", async () => {
     const { input } = fixture.context;
-    const restored: StepContext = {
+    const restored: AnyContext = {
       ...fixture.context,
       input: { ...input, method: MIGRATION_METHODS.restore },
     };

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { runPhases } from "../../../../../components/steps/runStep";
-import type { StepContext } from "../../../../../components/run/step";
+import type { AnyContext } from "../../../../../components/run/step";
 import { pause } from "../../../../../components/steps/cutover/pause";
 import { landGit } from "../../../../../components/steps/land/landGit";
 import { resume } from "../../../../../components/steps/land/resume";
@@ -70,7 +70,7 @@ describe("stage land without a checkout", () => {
     followGit(fixture.kube, { source: SOURCE, owner: OWNER, release: RELEASE }, () => git);
   }
 
-  const context = (step: string, more: Partial<StepContext["input"]> = {}): StepContext => ({
+  const context = (step: string, more: Partial<AnyContext["input"]> = {}): AnyContext => ({
     ...fixture.context,
     input: { ...fixture.context.input, ...more, step },
     log: logTo(told),
