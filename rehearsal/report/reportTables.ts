@@ -1,8 +1,34 @@
 import { renderMarkdown, type ReportDocument, type ReportTable } from "../../components/cli/report/document";
+import type { Comparison } from "../../components/cluster/stepFacts";
 import { verdict, type RunReport } from "./runReport";
 import { decisiveClaims, resultOf } from "../claims/claim";
 import { failedOutsideCutover } from "./failedRequests";
 import { causesOf } from "./failureScreen";
+
+const COMPARISON_LABELS: Readonly<Record<keyof Comparison, string>> = {
+  equal: "Items that are equal",
+  newer: "Items with newer writes",
+  changed: "Items changed",
+  added: "Items added",
+  deleted: "Items that clients may have deleted",
+  lost: "Items lost",
+  regressed: "Items older than before",
+  excused: "Items allowed to differ",
+  decrypted: "Transit keys that decrypt an earlier ciphertext",
+  entriesNotCompared: "Items that could not be read",
+  byNameOnly: "Items only checked to exist",
+  sampled: "Only a sample of the values was read",
+  mountsNotCompared: "Mounts or paths not compared",
+  typesNotCompared: "Types of those mounts",
+  tokensBefore: "Tokens before",
+  tokensAfter: "Tokens after",
+  leasesBefore: "Leases before",
+  leasesAfter: "Leases after",
+  digestBefore: "Digest before",
+  digestAfter: "Digest after",
+  sameDigest: "The digests are equal",
+  warnings: "Warnings",
+};
 
 /** Renders the report as GitHub-flavoured Markdown. */
 export function markdownReport(report: RunReport): string {
@@ -132,11 +158,10 @@ export function reportTables(report: RunReport): ReportTable[] {
         "The items are read through OpenBao's API, and compared by digests that are computed with a random key. The digests differ if the client has deleted or changed items.",
       head: ["Measure", "Value"],
       numbers: [1],
-      // The journal's field entriesNotCompared counts items.
-      rows: Object.entries(report.inventory).map(([name, value]) => [
-        name.replace(/^entries/, "items"),
-        text(value),
-      ]),
+      rows: Object.entries(COMPARISON_LABELS).flatMap(([field, label]) => {
+        const value = report.inventory[field];
+        return value === undefined ? [] : [[label, text(value)]];
+      }),
     },
     {
       title: "Raft peers",

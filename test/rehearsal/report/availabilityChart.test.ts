@@ -95,7 +95,7 @@ describe("the report's texts", () => {
       title: hostile,
       machine: hostile,
       versions: { [hostile]: hostile },
-      inventory: { [hostile]: hostile },
+      inventory: { typesNotCompared: hostile },
       stages: report.stages.map((stage) => ({ ...stage, name: hostile, summary: hostile })),
       journal: [{ time: hostile, step: hostile, beat: hostile }],
     });

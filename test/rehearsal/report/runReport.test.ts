@@ -43,6 +43,12 @@ describe("the rehearsal's report", () => {
     assert.match(htmlReport(REPORT), /class="verdict passed">passed</);
   });
 
+  it("names the counts of the comparison in words", () => {
+    const markdown = markdownReport({ ...REPORT, inventory: { lost: 0, entriesNotCompared: 2 } });
+    assert.match(markdown, /Items lost +\| +0 \|\n\| Items that could not be read +\| +2 /);
+    assert.doesNotMatch(markdown, /NotCompared/);
+  });
+
   it("shows the longest preview and look beside their aims, and fails no run for them", () => {
     const look = lookSeconds("Reading the cluster took 6.5 s, at 2026-01-01T00:00:00Z.\n");
     const measures = measuresOf([
