@@ -303,6 +303,17 @@ export const methodChecks: readonly Check[] = [
         );
       });
     },
-    remedy: `If all pods share a node_id, write it without a newline into the file node-id on the node's data volume, and then remove it from ${VALUES.raftConfig}. If the node has another address, leave ${VALUES.clusterAddr} at the chart's default, and set the config key carry to restore.`,
+    // OpenBao reads the file node-id, byte for byte, if neither its environment nor its config names the node.
+    remedy: (config, _now, state) => [
+      "If all pods share a node_id, first save it on the node's data volume, so that the node keeps it:",
+      kubectl([
+        ...["exec", `${config.release}-0`, "--", "sh", "-c", 'printf %s "$0" > /openbao/data/node-id'],
+        (state && valueOr(state.serverConfig, undefined)?.nodeId) ?? "NODE_ID",
+      ]),
+      `Then remove node_id from ${VALUES.raftConfig}.`,
+      applyValues(config),
+      `If the node has another address, leave ${VALUES.clusterAddr} at the chart's default, and migrate through a snapshot:`,
+      setConfig({ carry: "restore" }),
+    ],
   },
 ];

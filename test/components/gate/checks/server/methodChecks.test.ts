@@ -1,4 +1,8 @@
 import assert from "node:assert/strict";
+import { kubectl } from "../../../../../components/config/commands";
+import { commandsOf } from "../../../../../components/config/remedy";
+import { resolveRemedy } from "../../../../../components/gate/checks/check";
+import { methodChecks } from "../../../../../components/gate/checks/server/methodChecks";
 import { blocks } from "../../../../../components/gate/report";
 import { PLACEHOLDER } from "../../../../../components/openbao/keys/keySecret";
 import {
@@ -6,6 +10,8 @@ import {
   FROM_FILE,
   NONE,
   noted,
+  RAFT_CONFIG,
+  rendered,
   RESEED,
   soleRaftFixture,
 } from "../../../../support/fixtures/carryFixtures";
@@ -54,6 +60,17 @@ describe("the gate for migration methods besides migrate", () => {
       one.peers = one.peers!.map((peer, at) => ({ ...peer, node_id: `${at}f0e8c1a-1111-4111-8111` }));
     assert.deepEqual(complaints(await judge(source, NONE)), []);
     assert.deepEqual(complaints(await judge(moved, { stage: "verify" })), []);
+  });
+
+  it("prints the command that saves a shared node id on the volume (I15)", async () => {
+    const fixture = soleRaftFixture();
+    rendered(fixture, RAFT_CONFIG.replace("path =", 'node_id = "node1"\n  path ='));
+    const check = methodChecks.find(({ id }) => id === "raft-node-names")!;
+    const state = await fixture.readState(configOf(NONE));
+    assert.deepEqual(
+      commandsOf(resolveRemedy(check, configOf(NONE), "2030-01-01T00:00:00Z", state))[0],
+      kubectl(["exec", "openbao-0", "--", "sh", "-c", 'printf %s "$0" > /openbao/data/node-id', "node1"]),
+    );
   });
 
   it("does not take a source on Raft for one that has moved: its checks of early stages still judge", async () => {
