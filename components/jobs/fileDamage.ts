@@ -24,7 +24,7 @@ export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
   return [
     "List the files to check:",
     onServer("find", "/openbao/data", ...skipped, ...emptyOrTemp, "-o", ...malformed),
-    `For a file that is in a folder named core, ends in .temp, or holds something that you cannot create again, first read "Files of the file storage are damaged" in ${docsPath("troubleshooting.md")}. Move each other FILE out of the storage:`,
+    `For a file that is in a folder named core, ends in .temp, or holds something that you cannot create again, first read ${docsPath("troubleshooting.md#files-of-the-file-storage-are-damaged")}. Move each other FILE out of the storage:`,
     onServer("sh", "-c", 'mv "$0" "$(mktemp -d /openbao/data/.damaged-XXXXXX)"', "FILE"),
     "If you still need the secret or role that the file belonged to, write it again through OpenBao's API.",
   ];

@@ -39,8 +39,7 @@ export interface InitPlace {
   readonly namespace: string;
   readonly lease: OwnedLease;
   /**
-   * The name of the pod to initialise. The request goes directly to this pod, never through a Service (hazard
-   * F50).
+   * The name of the pod to initialise. The request goes directly to this pod, never through a Service.
    */
   readonly pod: string;
   readonly bao: OpenBao;

@@ -3,7 +3,7 @@
 // step had logged until then. So the notice is logged when the outage begins, and withdrawn when it ends.
 import { at } from "../cluster/fields";
 import { isEntryOf } from "../cluster/journal";
-import { own, kubectl } from "../config/commands";
+import { docsPath, own, kubectl } from "../config/commands";
 import type { StepContext } from "./step";
 import type { EveryStep } from "../cluster/stepFacts";
 import type { Remedy } from "../config/remedy";
@@ -53,7 +53,8 @@ export function announceOutage(ctx: StepContext, driver: OutageDriver = "run"): 
           RESTART_BEGINS,
           "the cluster still copies the data and starts the server. This command then says whether you have to unseal it:",
         ];
-  ctx.log(notice, [`If you interrupt the run, ${ifInterrupted}`, own("status")], {
+  const help = `Help in an outage: ${docsPath("emergency.md")}`;
+  ctx.log(notice, [`If you interrupt the run, ${ifInterrupted}`, own("status"), help], {
     type: "outage",
     isDown: true,
   });

@@ -3,36 +3,16 @@
  * docs/codes.md is generated from this table.
  *
  * A code stands for one cause. Give a new cause the next free F number, and never reuse or renumber a code, because
- * users' logs and reports contain them.
+ * users' logs and reports contain them. A code that the program does not name has no entry.
  */
 export const CODES: Readonly<Record<string, readonly [cause: string, remedy: string]>> = {
-  F1: [
-    "The run was killed between two steps.",
-    "Run the stage again. Each step first checks whether it is already done.",
-  ],
-  F2: [
-    "The run was killed just before or just after it changed something.",
-    "Run the stage again. The step reads the state of the cluster and continues from there.",
-  ],
   F3: [
     "The run was interrupted with Ctrl-C, or its terminal was closed.",
     "Run the `status` command, and then the command that it prints.",
   ],
-  F4: [
-    "The run was interrupted with Ctrl-C twice, or was killed.",
-    "Run the stage again. The `stage` command removes Pulumi's lock, or says how to remove it.",
-  ],
   F5: [
     "Pulumi's state or the journal in the cluster is lost, or belongs to another OpenBao server, or the config contradicts the journal.",
     "Check `context` and `namespace` in the config. If Pulumi's state is lost, run `init` in a new folder: docs/troubleshooting.md#taking-over.",
-  ],
-  F6: [
-    "Pulumi's state file is truncated or out of date.",
-    "Replace the state file with the `.bak` file next to it, and run the stage again.",
-  ],
-  F7: [
-    "Pulumi's state lists pending operations that never finished.",
-    "Run the stage again. You can ignore Pulumi's warning about them.",
   ],
   F8: [
     "A second run is using the same Pulumi stack.",
@@ -49,10 +29,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   F11: [
     "The Kubernetes API server cannot be reached, or your login is about to expire.",
     "Make sure that `kubectl version` works with the context in the config, and run the stage again.",
-  ],
-  F12: [
-    "The Kubernetes API server kept answering with HTTP 409, 429 or 5xx until the program stopped retrying.",
-    "Run the stage again when the API server is healthy.",
   ],
   F13: [
     "A request changed something, but its response was lost.",
@@ -85,10 +61,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   F20: [
     "The file storage contains empty, malformed, unreadable or half-written files, for example after a power failure.",
     "Correct the owner of unreadable files. List damaged files with the command in the message, and restore them or move them out of the storage. Then run the stage again.",
-  ],
-  F21: [
-    "A storage entry is larger than Raft accepts by default.",
-    "You do not have to do anything. The program raises `max_entry_size` to at least twice the largest entry.",
   ],
   F22: [
     "An OpenBao server or another pod is using a data volume, or may start to use it, while the program has to work on that volume alone.",
@@ -127,21 +99,17 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "No recent Velero backup is Completed and has the data of OpenBao's volume.",
     "Create a backup that includes OpenBao's volume, and check that its phase is Completed.",
   ],
-  F32: [
-    "The place where a backup is to be stored is full.",
-    "Free some space there, and take the backup again.",
-  ],
   F33: [
     "The data volume has too few free bytes or inodes for a copy of the file storage or for the new store, or is not writable.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F115), or remove files that do not belong to OpenBao. Check that the server's user can write to the volume.",
+    "Check that the server's user can write to the volume. Remove files that do not belong to OpenBao, or raise `spec.resources.requests.storage` in each server's data claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   F34: [
     "The data volume of a Raft node is nearly full.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F115). Do not delete the old file storage before stage land, because a rollback needs it.",
+    "Do not delete the old file storage before stage land, because a rollback needs it. Raise `spec.resources.requests.storage` in each server's data claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   F35: [
     "An audit volume is full.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F115), or move old logs off the volume.",
+    "Move old logs off the volume, or raise `spec.resources.requests.storage` in each server's audit claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   F36: [
     "A server cannot create or write its audit log.",
@@ -187,10 +155,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A network policy blocks traffic between the servers, takes effect late, or cuts an unsealer off.",
     "Keep the policies named `openbao-raft`, remove any rule that denies ports 8200 and 8201, and run stage network again. Allow an unsealer's egress with a policy of your own.",
   ],
-  F47: [
-    "Network traffic to or from the leader is blocked in one direction.",
-    "Fix the network of the leader's node, and run the stage again.",
-  ],
   F48: [
     "The leader keeps changing, because the network between the servers is slow or loses packets, or because a server is short of CPU or waits for its disk.",
     "Remove the bottleneck. If the elections continue, raise `performanceMultiplier`: docs/troubleshooting.md#the-leader-keeps-changing.",
@@ -198,10 +162,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   F49: [
     "A server's DNS name does not resolve, or requests to it are sent through a proxy.",
     "Check the cluster's DNS, the servers' egress to it, the headless Service `RELEASE-internal`, and the server's `NO_PROXY` variable.",
-  ],
-  F50: [
-    "A request through a Service reaches a different pod than intended.",
-    "The program is not affected, because it addresses each pod by name. For your own commands, use `kubectl exec` on a specific pod.",
   ],
   F51: [
     "Something other than this program initialises a server that is meant to join the cluster.",
@@ -251,10 +211,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A config key is missing or has an invalid value.",
     "Correct the key that the message names: docs/config.md.",
   ],
-  F63: [
-    "A server sent a response that the program cannot parse.",
-    "Check that the config names OpenBao's StatefulSet, and run the stage again.",
-  ],
   F64: [
     "The approval is out of date, because the cluster, the config or a file changed after the preview, or the plan has not been rehearsed.",
     "Run the stage again to get a new preview. If the evidence of a rehearsal is missing, see docs/rehearsal.md.",
@@ -273,7 +229,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F68: [
     "The old file storage is or was in use again after the data had been copied to Raft, or the Helm values select it again, so the two stores may differ.",
-    "Do not unseal any server until you know which store has the latest writes: docs/troubleshooting.md#openbao-is-down.",
+    "Do not unseal any server until you know which store has the latest writes: docs/emergency.md.",
   ],
   F69: [
     "Git does not contain the Helm values that are running, or the program cannot commit or push to Git.",
@@ -317,7 +273,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F79: [
     "Stage land has made the migration permanent, so a rollback is no longer possible.",
-    "Set `rollback` to false and repair the Raft cluster: docs/troubleshooting.md#openbao-is-down.",
+    "Set `rollback` to false and repair the Raft cluster: docs/emergency.md.",
   ],
   F80: [
     "This rollback mode does not fit the migration method or the storage that the migration started from.",
@@ -507,10 +463,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The copy of the keys in Git differs from the key Secret in the cluster, or cannot be read or updated.",
     "Find out which keys unseal the store, and put those keys in both places.",
   ],
-  H7: [
-    "A node that has not joined yet receives a wrong unseal key. It is not known whether that harms the node.",
-    "Unseal a follower only after it has joined, when the run asks you to.",
-  ],
   I1: [
     "Another tool also applies the Helm release, and switches it back and forth between file storage and Raft.",
     "Let only one tool apply the chart, and leave that tool paused until stage land. If it has already applied the old values, the `status` command says how to recover.",
@@ -571,10 +523,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "A Raft node's `cluster_addr` or node id is missing or differs from what the pod will have, or something else in the pod uses port 8201.",
     "Remove your own `cluster_addr`, and let the chart set it. Move other listeners and sidecars to another port.",
   ],
-  I16: [
-    "A plain `bao operator migrate` from Raft to file storage loses mounts.",
-    "Roll back as docs/rollback.md describes.",
-  ],
   I17: [
     "A copy of the store is written outside the mounted volume, and disappears with the pod.",
     "Keep the store at the root of the chart's data volume. The preview prints the steps to move it there.",
@@ -595,10 +543,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "In OpenBao 2.6.1, the restore command exits with an error even though the restore worked.",
     "Check the result with `bao status`, as the program does.",
   ],
-  I22: [
-    "A snapshot of a store that was upgraded from Vault cannot be restored, because of the size of its key.",
-    "Use `carry: none`, which does not restore a snapshot.",
-  ],
   I23: [
     "A snapshot that is taken through a standby server is empty or damaged, or never finishes.",
     "Take the snapshot from the active server.",
@@ -610,10 +554,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   I25: [
     "Velero only backs up volumes that a running pod mounts. A backup can be PartiallyFailed, or lack OpenBao's volume or the key Secret.",
     "Create a new backup while the server is running, and check its lists of volumes and resources.",
-  ],
-  I26: [
-    "Velero restores the volumes of individual Raft nodes, and the pods then crash.",
-    "Back up Raft with its own snapshots: docs/day-after.md.",
   ],
   I27: [
     "With self-initialisation and `retry_join`, each pod forms a cluster of its own.",
@@ -645,7 +585,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   I34: [
     "A full audit volume blocks every request.",
-    "Enlarge each server's PersistentVolumeClaim and their template (F115), or move old logs off the volume.",
+    "Move old logs off the volume, or raise `spec.resources.requests.storage` in each server's audit claim: docs/troubleshooting.md#the-data-volume-is-too-small.",
   ],
   I35: [
     "The release has a different number of replicas than the step expects. For example, the chart renders three replicas if `replicas` is a string.",
@@ -690,14 +630,6 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   I45: [
     "A seal migration has not reached all servers. If the servers restart in the wrong order during it, the cluster loses its quorum.",
     "Do not restart any server yourself. Make sure that the servers can reach the new seal's key, and run the stage again.",
-  ],
-  I46: [
-    "A snapshot of a store with a transit seal can only be restored with the same seal key.",
-    "Keep that key for as long as you keep the snapshot.",
-  ],
-  I47: [
-    "Pulumi's command provider prints a command's output in a diff, even if the output is marked as secret.",
-    "You do not have to do anything. No step prints a secret.",
   ],
   I48: [
     "Some secrets exist only in OpenBao, and none of the Jobs in `reseed.jobs` creates them again.",

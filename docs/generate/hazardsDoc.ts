@@ -39,7 +39,7 @@ export const CODES_PAGE: Page = {
     ...pageHeader("Codes", "docs/generate/codes.ts and the definitions of the checks and steps"),
     "When a step refuses to continue, its message ends with a code such as `[F24]`. This page explains each code.",
     "**Follow the message first**, because it has the details of your case. Then run the stage again. If OpenBao is not",
-    "available, start with [OpenBao is down](troubleshooting.md#openbao-is-down).",
+    "available, start with [In an emergency](emergency.md).",
     "",
     ...Object.entries(KINDS).flatMap(([kind, title]) => [
       `## ${title}`,

@@ -30,7 +30,7 @@ export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
 
 /** One of them: where it may be done, for how long, and what the run must do under it. */
 export interface ClusterFaultRecord {
-  /** Rows of docs/codes.md. */
+  /** The fault's codes, as in coverage.ts. */
   readonly rows: readonly number[];
   readonly about: string;
   readonly stages: readonly RunStage[];

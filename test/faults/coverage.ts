@@ -1,4 +1,4 @@
-/** One row of docs/codes.md: a fault, and what injects it here. Tests that name the row are found by its id. */
+/** A fault with an F code, and what injects it here. Tests that name the row are found by its id. */
 export interface FaultRow {
   readonly row: number;
   readonly fault: string;

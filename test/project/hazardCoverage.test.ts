@@ -7,8 +7,10 @@ import { CODES } from "../../docs/generate/codes";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { planSteps } from "../../components/run/plan";
 
-/** The highest number of each kind of code. Codes are never removed, so the numbers have no gaps. */
+/** The highest number of each kind of code. A number is never used again. */
 const LAST = { I: 53, F: 120, H: 7 } as const;
+/** No message, check or step names these codes. test/faults/coverage.ts describes the faults that tests cite by them. */
+const UNSHOWN = "F1 F2 F4 F6 F7 F12 F21 F32 F47 F50 F63 H7 I16 I22 I26 I46 I47".split(" ");
 const catalogue = Object.entries(LAST).flatMap(([kind, last]) =>
   Array.from({ length: last }, (_, n) => `${kind}${n + 1}`),
 );
@@ -25,12 +27,12 @@ const guards: readonly { readonly name: string; readonly ids: readonly string[] 
 
 describe("the catalogue of hazards", () => {
   it("has a cause and a remedy for each code", () => {
-    assert.deepEqual(Object.keys(CODES).sort(), [...catalogue].sort());
+    assert.deepEqual([...Object.keys(CODES), ...UNSHOWN].sort(), [...catalogue].sort());
     for (const [code, sentences] of Object.entries(CODES))
       for (const sentence of sentences) assert.match(sentence, /^\S.{10,}\.$/, code);
   });
 
-  it("has each code that a message of the program ends with", () => {
+  it("has each code that the program names, and no other", () => {
     const folder = join(PROJECT_ROOT, "components");
     const named = readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((file) => /\.(?:ts|sh)$/.test(file))
@@ -38,8 +40,8 @@ describe("the catalogue of hazards", () => {
       .map(([, code = ""]) => code);
     assert.ok(named.includes("F24"));
     assert.deepEqual(
-      named.filter((code) => !(code in CODES)),
-      [],
+      [...new Set([...named, ...guards.flatMap(({ ids }) => ids)])].sort(),
+      Object.keys(CODES).sort(),
     );
   });
 
@@ -51,7 +53,7 @@ describe("the catalogue of hazards", () => {
   it("has each code that a check or a step refers to", () => {
     for (const { name, ids } of guards) {
       assert.deepEqual(
-        ids.filter((id) => !catalogue.includes(id)),
+        ids.filter((id) => !(id in CODES)),
         [],
         name,
       );

@@ -12,6 +12,15 @@ describe("the manual", () => {
     assert.deepEqual(deadLinks(PROJECT_ROOT), []);
   });
 
+  for (const [limit, ...pages] of [
+    [800, "docs/emergency.md"],
+    [3500, "README.md", "docs/migrating.md"],
+  ] as const)
+    it(`has at most ${limit} words in ${pages.join(" and ")}`, () => {
+      const words = pages.flatMap((page) => readFileSync(join(PROJECT_ROOT, page), "utf8").match(/\S+/g));
+      assert.ok(words.length <= limit, `${words.length} words`);
+    });
+
   for (const page of PAGES) {
     it(`has in ${page.name} what the code says`, async () => {
       assert.equal(readFileSync(fileOf(page), "utf8"), await textOf(page), "run: npm run docs");

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { clean } from "../../text/text";
-import { commandLine, type Place } from "../../config/commands";
+import { commandLine, docsPath, type Place } from "../../config/commands";
 import { remedyLines } from "../../config/remedy";
 import type { Advice } from "./advice";
 import { availabilitySentences } from "../availability/availability";
@@ -66,6 +66,7 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
     ...diagnosisLines({ ...diagnosis, remedy }, place),
     ...advice.filter((one) => !isRepeated(one)).flatMap((one) => adviceLines(one, place)),
     ...deadRunLines(status, place),
+    ...(diagnosis.served === false ? [`Help in an outage: ${docsPath("emergency.md")}`] : []),
   ];
 }
 

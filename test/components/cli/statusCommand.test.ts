@@ -66,6 +66,7 @@ describe("npm run status", () => {
     assert.equal(lines[1], "OpenBao is NOT available, since 08:05:00 UTC (55 min): openbao-0 is sealed.");
     assert.equal(stages[2]?.state, "interrupted");
     assert.ok(lines.includes(UNSEAL));
+    assert.equal(lines.at(-1), "Help in an outage: docs/emergency.md");
     assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
     assert.deepEqual(wayBack?.commands, ["npm run rollback -- prod"]);
   });

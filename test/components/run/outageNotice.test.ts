@@ -36,7 +36,10 @@ describe("the notice that OpenBao is down", () => {
     it(`is logged before each step acts after ${stop}, with what to type, and is withdrawn by ${unseal}`, async () => {
       const fixture = await new StepFixture(stop).done(stop);
       assert.deepEqual(await run(fixture, between), [OUTAGE_BEGINS, "acting"]);
-      assert.match(fixture.said[0]!, /stays down.*\n {2}npm run status -- prod$/);
+      assert.match(
+        fixture.said[0]!,
+        /stays down.*\n {2}npm run status -- prod\nHelp in an outage: docs\/emergency.md$/,
+      );
       assert.deepEqual(await run(fixture, unseal), [OUTAGE_BEGINS, "acting", OUTAGE_ENDS]);
       assert.deepEqual(await run(fixture, unseal, "done"), []);
       assert.deepEqual(await run(fixture, between), ["acting"]);

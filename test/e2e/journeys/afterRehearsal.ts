@@ -134,7 +134,7 @@ function productionStack(rehearsed: () => RehearsedRun): void {
     assert.match(output, /replicas: rehearsed 3, here 5/);
   });
 
-  it("goes through stage network by the dev stack's evidence, with no waiver, as README tells it", async () => {
+  it("goes through stage network by the dev stack's evidence, with no waiver, as docs/pulumi.md tells it", async () => {
     await prod.select("network", DEV);
     const [preview, up] = await prod.stage();
     assert.match(preview.output, /PASS +rehearsal-evidence +every +run [-0-9a-f]+ of stack \S+\/dev: /);

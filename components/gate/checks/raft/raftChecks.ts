@@ -64,7 +64,7 @@ export const raftChecks: readonly Check[] = [
       );
     },
     remedy: (config) => [
-      `Run stage replicas. It unseals the voters, and reports why one does not stay up. To do that by hand, see ${docsPath("troubleshooting.md#openbao-is-down")}.`,
+      `Run stage replicas. It unseals the voters, and reports why one does not stay up. To do that by hand, see ${docsPath("day-after.md#a-pod-has-restarted")}.`,
       ...runStage(config, "replicas"),
     ],
   },

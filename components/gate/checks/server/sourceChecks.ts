@@ -74,7 +74,7 @@ export const sourceChecks: readonly Check[] = [
       );
     },
     remedy: [
-      `Never initialise the server. The status names the cause and its remedy, and ${docsPath("troubleshooting.md#openbao-is-down")} explains each state:`,
+      `Never initialise the server. The status names the cause and its remedy, and ${docsPath("emergency.md")} leads to each rescue:`,
       own("status"),
     ],
   },
