@@ -91,8 +91,8 @@ async function plan() {
 }
 
 /**
- * Runs the program, and logs an error instead of throwing it. With Pulumi SDK 3.259.0, an error thrown from
- * an async program makes the SDK wait forever for the stack's outputs. A logged error also fails the run, and
+ * Runs the program, and logs an error instead of throwing it. An error thrown from an async program
+ * can make Pulumi's SDK wait forever for the stack's outputs. A logged error also fails the run, and
  * changes nothing.
  */
 async function main() {

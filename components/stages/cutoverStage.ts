@@ -74,7 +74,7 @@ function raftConfigAfter(
   return pulumi.unsecret(step.finished).apply(() => rereadRaftConfig().catch(endRun));
 }
 
-/** Pulumi SDK 3.259.0 waits forever for a resource whose input has failed. No step is running at this point. */
+/** Pulumi's SDK can wait forever for a resource whose input has failed. No step is running at this point. */
 async function endRun(error: Error): Promise<never> {
   await pulumi.log.error(
     `The Helm values for Raft could not be read: ${error.message}. Nothing is lost, and the next run continues from here.`,
