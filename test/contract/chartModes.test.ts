@@ -2,10 +2,12 @@
 // OPENBAO_CHART adds the official chart.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parse } from "yaml";
-import { isMap, nameOf } from "../../components/cluster/fields";
+import { pathOf, valueIn, VALUES } from "../../components/chart/values";
+import { at, isMap, nameOf } from "../../components/cluster/fields";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { collectionPath } from "../../components/cluster/paths";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
@@ -120,6 +122,25 @@ for (const [title, chart] of Object.entries(CHARTS))
         before.some(({ kind }) => kind === "HTTPRoute"),
       );
     });
+
+    if (title === "the official chart")
+      it("has every value that the program names", () => {
+        const folder = join(chart, "templates");
+        const templates = readdirSync(folder, { recursive: true, withFileTypes: true })
+          .filter((entry) => entry.isFile())
+          .map((entry) => readFileSync(join(entry.parentPath, entry.name), "utf8"))
+          .join("\n");
+        // The chart passes the content of a map that is empty by default on to Kubernetes.
+        const isPassedOn = (path: string[]): boolean =>
+          path.some((_, depth) => isDeepStrictEqual(at(defaults, ...path.slice(0, depth)), {}));
+        // Older versions of the chart render no routes of the Gateway API.
+        const hasGateway = templates.includes("kind: HTTPRoute");
+        const unknown = Object.values(VALUES)
+          .filter((name) => hasGateway || !name.includes(".gateway."))
+          .filter((name) => valueIn(defaults, name) === undefined && !isPassedOn(pathOf(name)))
+          .filter((name) => !new RegExp(`\\.Values\\.${name}\\b`).test(templates));
+        assert.deepEqual(unknown, []);
+      });
 
     it("changes only objects that the stand-in chart changes, too", () => {
       const changesOn = (one: string): string[] => changed(render(one, values), render(one, values, RAFT));
