@@ -1,5 +1,6 @@
 // The Helm values of the official OpenBao chart that this program reads, writes or names in a message. No other
-// folder spells their paths (docs/extending.md#when-the-chart-renames-a-value).
+// folder spells their paths. Some paths are also stored in clusters, so read
+// docs/extending.md#when-the-chart-renames-a-value before you change one.
 import { at } from "../cluster/fields";
 
 export const VALUES = {
@@ -95,7 +96,6 @@ export const VALUES = {
   routeToActive: "server.route.activeService",
   httpRouteToActive: "server.gateway.httpRoute.activeService",
   tlsRouteToActive: "server.gateway.tlsRoute.activeService",
-  // Journals and stacks store these two paths as text.
   servicePublishesNotReady: "server.service.publishNotReadyAddresses",
   uiPublishesNotReady: "ui.publishNotReadyAddresses",
 } as const;

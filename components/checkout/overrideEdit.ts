@@ -11,7 +11,7 @@ import { documentIndex, plain, valueAt, yamlFile, type YamlFile } from "./yamlFi
 import { SERVICE_VALUES } from "../release/values/serviceValues";
 import { removeStandaloneConfig } from "./unusedConfig";
 import { OWNED_VALUES } from "../chart/modes";
-import { VALUES } from "../chart/values";
+import { pathOf, VALUES } from "../chart/values";
 
 /**
  * Returns the content of a Helm values file with the override written into it. The rest of the file is
@@ -65,7 +65,7 @@ function editValues(file: YamlFile, index: number, above: YamlPath, override: Va
   const [present, config] = [valueAt(object, root), haRaftConfig(override.values)];
   const isNewConfig = config !== undefined && !isDeepStrictEqual(haRaftConfig(present), config);
   if (isNewConfig && containsCredential(config)) refuseNewCredential(present, lineOf(file, index, root));
-  const edits = [...OWNED_VALUES, ...SERVICE_VALUES.map((name) => name.split("."))].flatMap((path) => {
+  const edits = [...OWNED_VALUES, ...SERVICE_VALUES.map(pathOf)].flatMap((path) => {
     const value = valueAt(override.values, path);
     return value === undefined ? [] : [{ path: [...root, ...path], value }];
   });

@@ -440,8 +440,8 @@ export async function readChanges(
   if (!due.includes("cutover") && !due.includes("replicas") && services.length === 0) return [];
   const release = await readRelease(kube, config);
   const isFlipped = wantsRaft(release) || !due.includes("cutover");
-  const values = OWNED_VALUES.filter((path) => path.at(-1) !== "config").flatMap((path) => {
-    const isCount = path.at(-1) === "replicas";
+  const values = OWNED_VALUES.filter((path) => path.join(".") !== VALUES.raftConfig).flatMap((path) => {
+    const isCount = path.join(".") === VALUES.replicas;
     const first = isFlipped ? undefined : (at(raftLayer(""), ...path) ?? 1);
     const [from, to] = [
       at(effectiveValues(release), ...path),

@@ -5,7 +5,7 @@ import { formatConfigPath } from "../../config/configPath";
 import { isMap } from "./configBlocks";
 import type { HardenedValues } from "./hardenedValues";
 import { containsCredential } from "./targetValues";
-import { VALUES } from "../../chart/values";
+import { pathOf, VALUES } from "../../chart/values";
 
 type Path = readonly (string | number)[];
 
@@ -64,7 +64,10 @@ export function fileHasCredential(text: string, stanza = ""): boolean {
   } catch {
     // The text is not YAML, or its aliases form a circle, so it is searched as it is.
   }
-  const configs = leavesOf(values, []).filter(({ path }) => path.length === 0 || path.includes("config"));
+  const keys = [VALUES.standaloneConfig, VALUES.raftConfig].map((name) => pathOf(name).at(-1)!);
+  const configs = leavesOf(values, []).filter(
+    ({ path }) => path.length === 0 || keys.some((key) => path.includes(key)),
+  );
   return (
     credentialsIn([text, values], stanza).length > 0 || configs.some((one) => containsCredential(one.text))
   );

@@ -31,8 +31,8 @@ function mentionsIn(file: string, text: string, context: string): Mention[] {
     );
 }
 
-/** Matches a reference to `VALUES`, except where the code only reads or writes the value. */
-const IN_ADVICE = /(?<!valueIn\([^()]*|pathOf\(|isOn\(|hasService\(|\[[\w., ]*)VALUES\.(\w+)/g;
+/** Matches a reference to `VALUES`, except where the code only reads, writes or compares the value. */
+const IN_ADVICE = /(?<!valueIn\([^()]*|pathOf\(|== |isOn\(|hasService\(|\[[\w., ]*)VALUES\.(\w+)/g;
 
 /** Replaces each reference to `VALUES` in a message with the value's path. The gate and the steps also pass paths to messages. */
 function withValuesSpelled(file: string, source: string): string {
