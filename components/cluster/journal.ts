@@ -5,6 +5,7 @@ import type { Facts, StepId } from "./stepFacts";
 import { OUR_LABELS } from "./fieldOwners";
 import { configMapsPath } from "./paths";
 import { releaseOfOlder } from "./olderEntries";
+import { FOLLOWER_STEPS, isRollbackStep } from "./stepIds";
 
 /**
  * The name of the journal: a ConfigMap that records who ran which step and when. It is in the cluster so that
@@ -62,8 +63,8 @@ export const ROLLBACK_END = "rollback-resume";
  * stage cutover.
  */
 export const ONE_NODE_END = "rollback-one-node";
-/** Matches the steps that can be the first step of stage replicas. */
-const AFTER_CUTOVER = /^(?:service-values|ask-replicas|follower-\d+|apply-replicas)$/;
+/** The steps that can be the first step of stage replicas. */
+const AFTER_CUTOVER = ["service-values", "ask-replicas", ...FOLLOWER_STEPS, "apply-replicas"] as const;
 
 interface ConfigMap extends KubeObject {
   data?: Record<string, string>;
@@ -275,7 +276,7 @@ export function currentEntries(entries: readonly JournalEntry[]): readonly Journ
   let current: JournalEntry[] = [];
   for (const entry of entries.slice(entries.findLastIndex(isEntryOf(ROLLBACK_END, "done")) + 1)) {
     if (isEntryOf(ONE_NODE_END, "done")(entry)) {
-      const undone = current.findIndex(({ step }) => AFTER_CUTOVER.test(step));
+      const undone = current.findIndex(isEntryOf(AFTER_CUTOVER));
       current = current.slice(0, undone < 0 ? undefined : undone).filter(isForward);
     }
     current.push(entry);
@@ -288,7 +289,7 @@ export function currentEntries(entries: readonly JournalEntry[]): readonly Journ
  * snapshot that a command has saved.
  */
 export function isForward({ step }: JournalEntry): boolean {
-  return !step.startsWith("rollback-") && step !== "snapshot-command";
+  return !isRollbackStep(step) && step !== "snapshot-command";
 }
 
 /**

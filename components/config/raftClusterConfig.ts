@@ -9,13 +9,15 @@ export const DEFAULT_PERFORMANCE_MULTIPLIER = 1;
 /** OpenBao's own default: it is not written into the server config. */
 export const SERVER_DEFAULT_MULTIPLIER = 5;
 
+export const MAX_REPLICAS = 7;
+
 /** The config keys that describe the Raft cluster after the migration. */
 export const raftClusterKeys = {
   replicas: z
     .number()
     .int()
     .min(1)
-    .max(7)
+    .max(MAX_REPLICAS)
     .refine(
       (n) => n % 2 === 1,
       "an odd number, because an even number of nodes tolerates no more failures than one node fewer",

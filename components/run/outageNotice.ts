@@ -10,6 +10,7 @@ import type { Remedy } from "../config/remedy";
 import { linkWatch } from "../cluster/link/linkWatch";
 import { phaseOf, STOP_STEPS, UNSEAL_STEPS } from "./phase";
 import { sealStatusIfUp } from "../openbao/openBaoStatus";
+import { isRollbackStep } from "../cluster/stepIds";
 
 export const OUTAGE_BEGINS = "OpenBao is DOWN until this run has started and unsealed it again.";
 export const RESTART_BEGINS = "OpenBao is DOWN until its pod has restarted on Raft and is unsealed.";
@@ -63,7 +64,7 @@ export function announceOutage(ctx: StepContext, driver: OutageDriver = "run"): 
 /** Repeats the notice in a step that has a process of its own, because Pulumi shows only that process's output. */
 export async function repeatOutageNotice(ctx: StepContext): Promise<void> {
   // After a failed cutover, even the first steps of a rollback run during an outage.
-  if (ctx.input.step.startsWith("rollback-") && linkWatch()?.isOutage === false)
+  if (isRollbackStep(ctx.input.step) && linkWatch()?.isOutage === false)
     if (phaseOf(await ctx.journal.entries()).outage !== undefined) outlastLostConnection();
   if (ctx.input.withNext === true || !DURING_OUTAGE.includes(ctx.input.step)) return;
   const entries = await ctx.journal.entries();

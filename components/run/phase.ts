@@ -8,6 +8,7 @@ import { repeatsForMoreNodes } from "./growth";
 import { isMigrated } from "./isMigrated";
 import { planSteps } from "./plan";
 import { refusalIn } from "../cluster/olderEntries";
+import { lineOf } from "../cluster/stepIds";
 
 /**
  * The phases in their order.
@@ -87,13 +88,13 @@ export function isDone(completed: Stage | "none", stage: Stage): boolean {
 
 const STAGE_OF_STEP: ReadonlyMap<string, string> = new Map(
   Object.values(MIGRATION_METHODS).flatMap((method) =>
-    planSteps(2, method).map(({ id, stage }) => [id, stage]),
+    planSteps(2, method).map(({ id, stage }) => [lineOf(id), stage]),
   ),
 );
 
 /** Returns a filter for the journal entries of a stage's steps. */
 export function isOfStage(stage: Stage): (entry: JournalEntry) => boolean {
-  return ({ step }) => STAGE_OF_STEP.get(step.startsWith("follower-") ? "follower-1" : step) === stage;
+  return ({ step }) => STAGE_OF_STEP.get(lineOf(step)) === stage;
 }
 
 /** Returns a filter for the journal entry with which a stage ends. */

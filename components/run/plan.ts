@@ -1,9 +1,10 @@
 import type { StepRegistry } from "../cluster/stepFacts";
-import type { MigrationConfig, Stage } from "../config/configSchema";
+import { STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { MIGRATION_METHODS, migrationMethod, type MigrationMethod } from "../config/migrationMethod";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../config/rollbackMode";
 import type { StepRecord, PlanStage } from "./stepRecord";
 import { usesDelivery } from "../config/deliveryConfig";
+import { lineOf } from "../cluster/stepIds";
 
 /** One step in the table of all steps (the plan). The step runs after the step above it in its stage. */
 type Line<Id = string, File = string> = readonly [
@@ -261,13 +262,17 @@ export function followsStop(step: string): boolean {
   return [PLAN.cutover, PLAN.rollback].some((lines) =>
     lines
       .slice(lines.findLastIndex(([id]) => id === "stop" || id === "rollback-stop") + 1)
-      .some(([id]) => id === step || id === step.replace(/\d+$/, "N")),
+      .some(([id]) => id === lineOf(step)),
   );
 }
 
 function stepsInStop(stage: PlanStage, method: MigrationMethod, when: InStop): StepName[] {
   const lines = PLAN[stage].filter(([, , , where, , options]) => where(method) && options?.inStop === when);
   return lines.map(([id, script]) => ({ id, script }));
+}
+
+export function isPassedStep(step: string): boolean {
+  return STAGES.some((stage) => step === passedStep(stage).id);
 }
 
 /**

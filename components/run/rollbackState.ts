@@ -12,6 +12,7 @@ import type { RollbackMode } from "../config/rollbackMode";
 import { docsPath, rollback } from "../config/commands";
 import type { Obstacle } from "./step";
 import { phaseOf } from "./phase";
+import { isFollowerStep, isRollbackStep } from "../cluster/stepIds";
 
 /**
  * Whether a rollback that has begun can be cancelled.
@@ -84,7 +85,7 @@ function whenCancellable(entries: readonly JournalEntry[]): Cancellable {
  */
 function actsWithEffect(entries: readonly JournalEntry[]): JournalEntry[] {
   const begun = entries.findIndex(isEntryOf("rollback-begin", "act"));
-  const own = entries.slice(Math.max(0, begun)).filter(({ step }) => step.startsWith("rollback-"));
+  const own = entries.slice(Math.max(0, begun)).filter(({ step }) => isRollbackStep(step));
   return own.filter((entry, at) => entry.beat === "act" && !changedNothing(entry, own.slice(at + 1)));
 }
 
@@ -132,7 +133,7 @@ export function stageName(stage: string, entries: readonly JournalEntry[]): stri
  * responds.
  */
 export function firstHasEveryWrite(entries: readonly JournalEntry[]): boolean {
-  const joined = entries.findLastIndex(({ step }) => /^(?:ask-replicas|follower-\d+)$/.test(step));
+  const joined = entries.findLastIndex(({ step }) => step === "ask-replicas" || isFollowerStep(step));
   const alone = entries.findLastIndex(
     (entry) => isEntryOf("rollback-one-voter", "done", "found")(entry) && entry.observed.voters === 1,
   );

@@ -1,5 +1,7 @@
 // What each step does, in the words that the screen shows. The journal, --json and --verbose use the step's id.
 import type { StepRegistry } from "../cluster/stepFacts";
+import { lineOf, ordinalOf } from "../cluster/stepIds";
+import { isPassedStep } from "./plan";
 
 type PlannedStep = Exclude<
   keyof StepRegistry,
@@ -95,8 +97,9 @@ export const LONGEST_TITLE: number = Math.max(...Object.values(TITLES).map((titl
 
 /** Returns what a step does. A step that this release does not know is called by its id. */
 export function stepTitle(id: string): string {
-  if (id.startsWith("passed-")) return "Recording that the stage has passed";
-  const [ordinal = "N"] = /\d+$/.exec(id) ?? [];
-  const key = [id, id.replace(/\d+$/, "N")].find((one) => Object.hasOwn(TITLES, one));
-  return key === undefined ? id : TITLES[key as PlannedStep].replace(/\bN\b/, ordinal);
+  if (isPassedStep(id)) return "Recording that the stage has passed";
+  const line = lineOf(id);
+  if (!Object.hasOwn(TITLES, line)) return id;
+  const title = TITLES[line as PlannedStep];
+  return line === id ? title : title.replace(/\bN\b/, String(ordinalOf(id)));
 }

@@ -4,6 +4,7 @@ import { isEntryOf, lastDone, type JournalEntry } from "../cluster/journal";
 import type { Facts } from "../cluster/stepFacts";
 import type { Stage } from "../config/configSchema";
 import type { MigrationMethod } from "../config/migrationMethod";
+import { isFollowerStep } from "../cluster/stepIds";
 
 /** The settings that determine the rounds. */
 export interface RoundSettings {
@@ -122,6 +123,6 @@ function entriesBeforeGrowth(journal: readonly JournalEntry[], replicas: number)
       isEntryOf("apply-replicas", "done")(entry) && (entry.observed.peers?.length ?? replicas) < replicas,
   );
   if (smaller < 0) return [];
-  const growth = journal.findIndex(({ step }, at) => at > smaller && step.startsWith("follower-"));
+  const growth = journal.findIndex(({ step }, at) => at > smaller && isFollowerStep(step));
   return growth < 0 ? journal : journal.slice(0, growth);
 }

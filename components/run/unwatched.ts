@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { isDeadLocalProcess } from "../cluster/lease";
 import { sealStatusIfUp } from "../openbao/openBaoStatus";
 import { phaseOf } from "./phase";
-import { followsStop } from "./plan";
+import { isPassedStep, followsStop } from "./plan";
 import { Refused, type StepContext } from "./step";
 import { withAbortableWaits } from "./waitGuard";
 
@@ -16,7 +16,7 @@ export const WATCHER_FILE = "OPENBAO_MIGRATION_WATCHER";
 
 const POLL_MS = 1_000;
 /** The steps that may wait a long time for people while the server runs, and that are safe to end at any point. */
-const WAITS_FOR_PEOPLE = /(?:^|-)(?:trial|ask)(?:-|$)/;
+const WAITS_FOR_PEOPLE: readonly string[] = ["trial", "trial-cutover", "ask-raft-values", "ask-replicas", "rollback-trial", "rollback-ask-values"];
 
 function isUnwatched(): boolean {
   const file = process.env[WATCHER_FILE];
@@ -54,12 +54,12 @@ export async function whileWatched<T>(ctx: StepContext, work: () => Promise<T>):
   const { step } = ctx.input;
   const ended = new AbortController();
   const check = async (): Promise<void> => {
-    if (!isUnwatched() || followsStop(step) || step.startsWith("passed-")) return;
+    if (!isUnwatched() || followsStop(step) || isPassedStep(step)) return;
     if (!(await isInOutage(ctx))) ended.abort(refusal("the run has ended"));
   };
   await check();
   ended.signal.throwIfAborted();
-  if (!WAITS_FOR_PEOPLE.test(step)) return work();
+  if (!WAITS_FOR_PEOPLE.includes(step)) return work();
   const timer = setInterval(() => void check().catch(() => undefined), POLL_MS);
   return withAbortableWaits(ended.signal, work).finally(() => clearInterval(timer));
 }

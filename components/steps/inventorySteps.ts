@@ -95,7 +95,7 @@ export function inventoryStep(
         method.fromFileStorage && label === "cutover"
           ? await loadInventory(ctx.kube, namespace, "backup")
           : undefined;
-      const take = () => takeInventoryFromPod(ctx, `${release}-0`, { namesOnly });
+      const take = () => takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
       const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
       if (unread !== undefined) ctx.log(unread);
@@ -228,7 +228,7 @@ export async function takeInventoryFromLeader(
 export async function takeInventoryFromPod(
   ctx: StepContext<"strict">,
   pod: string,
-  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> = {},
+  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> & Pick<Pacing, "readsValuesLater"> = {},
 ): Promise<Inventory> {
   const [key, rootToken, window] = await Promise.all([
     inventoryKey(ctx.kube, ctx.input.namespace),
@@ -243,7 +243,7 @@ export async function takeInventoryFromPod(
   };
   const pacing: Pacing = {
     limitSeconds: ctx.input.copyTimeoutSeconds,
-    readsValuesLater: options.namesOnly === true && ctx.input.step.startsWith("inventory-"),
+    readsValuesLater: options.readsValuesLater === true,
     samplesLargeStore: ctx.input.strict !== true,
     // An estimate is no reason to fail, so an inventory that cannot be loaded counts as absent.
     loadEarlier: async () => {

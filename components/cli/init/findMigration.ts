@@ -11,6 +11,7 @@ import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
 import { phaseOf } from "../../run/phase";
 import { readJournalOf } from "../../run/releaseJournal";
+import { isFollowerStep, ordinalOf } from "../../cluster/stepIds";
 
 export interface FoundMigration {
   /** All entries of the journal, also those from before a rollback. */
@@ -87,7 +88,7 @@ function deriveSettings(entries: readonly JournalEntry[], { raftConfig, tls }: D
   // The config of a single node names three nodes, too.
   const isAlone = joins === 3 && planned.replicas === 1;
   const nodes = recordedNodeCount(entries) ?? (joins === 0 || isAlone ? planned.replicas : joins);
-  const lastFollower = Math.max(...entries.map(({ step }) => Number(/^follower-(\d)$/.exec(step)?.[1] ?? 0)));
+  const lastFollower = Math.max(...entries.map(({ step }) => (isFollowerStep(step) ? ordinalOf(step) : 0)));
   return validSettings({
     delivery: planned.delivery,
     carry: method.fromSnapshotFile ? "restore" : method.name,

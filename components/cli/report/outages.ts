@@ -5,6 +5,7 @@ import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { firstHasEveryWrite } from "../../run/rollbackState";
 import { STOP_STEPS, UNSEAL_STEPS } from "../../run/phase";
 import { refusalIn } from "../../cluster/olderEntries";
+import { FOLLOWER_STEPS } from "../../cluster/stepIds";
 
 export interface Outage {
   /** Such as "cutover", or "cutover and rollback" if the server was not seen available between the two. */
@@ -51,9 +52,13 @@ interface OngoingOutage {
   refused?: boolean;
 }
 
-/** Matches the ids of the steps that can only complete while OpenBao is available. */
-const NEEDS_SERVER =
-  /^(?:inventory-|compare-|follower-|failover-drill$|snapshot-command$|rollback-(?:compare|resume|one-node)$)/;
+/** The steps that can only complete while OpenBao is available. */
+const NEEDS_SERVER = [
+  "inventory-backup", "inventory-cutover", "inventory-restored", "inventory-reseeded", "inventory-harden",
+  "compare-cutover", "compare-verify", "compare-restarted", "compare-hardened",
+  ...FOLLOWER_STEPS,
+  "failover-drill", "snapshot-command", "rollback-compare", "rollback-resume", "rollback-one-node",
+] as const;
 
 /**
  * Returns the outages that the journal shows, oldest first.
@@ -121,7 +126,7 @@ function showsAvailable(entry: JournalEntry): boolean {
   if (isEntryOf("rollback-swap", "refused")(entry)) return refusalIn(entry).restartedOnRaft === true;
   if (isEntryOf(UNSEAL_STEPS, "done", "found")(entry)) return entry.observed.note === undefined;
   return (
-    isEntryOf("rollback-trial", "act")(entry) || (entry.beat === "done" && NEEDS_SERVER.test(entry.step))
+    isEntryOf("rollback-trial", "act")(entry) || isEntryOf(NEEDS_SERVER, "done")(entry)
   );
 }
 

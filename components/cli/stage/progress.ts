@@ -16,6 +16,8 @@ import {
 } from "../../run/stepEvents";
 import { docsPath } from "../../config/commands";
 import { LONGEST_TITLE, stepTitle } from "../../run/stepTitles";
+import { lineOf } from "../../cluster/stepIds";
+import { isPassedStep } from "../../run/plan";
 
 export interface ProgressOutput {
   /** Prints a permanent line. */
@@ -119,7 +121,7 @@ export class Progress {
   }
 
   private begin(id: string): void {
-    if (this.shown.has(id) || id.startsWith("passed-")) return;
+    if (this.shown.has(id) || isPassedStep(id)) return;
     this.end("ok");
     this.shown.add(id);
     this.step = { id, since: this.now(), note: "" };
@@ -196,7 +198,7 @@ export class Progress {
  */
 export function helpLines(errors: readonly string[], step?: string): string[] {
   const codes = new Set([...errors.join("\n").matchAll(/\[([FHI]\d+)\]/g)].map(([, code = ""]) => code));
-  const anchor = step?.replace(/-[1-9]$/, "-n");
+  const anchor = step && lineOf(step).toLowerCase();
   return [
     ...(anchor === undefined ? [] : [`About this step: ${docsPath(`steps.md#${anchor}`)}`]),
     ...[...codes].map((code) => `About ${code}: ${docsPath(`codes.md#${code.toLowerCase()}`)}`),

@@ -10,6 +10,7 @@ import { whatFluxWaitsFor, describeRelease } from "./fluxCommands";
 import { rollback } from "../../config/commands";
 import { condition, type HelmRelease } from "./helmRelease";
 import { withoutLeaseCheck } from "../../access/uncheckedWriter";
+import { isRollbackStep } from "../../cluster/stepIds";
 
 /**
  * How long Flux may retry an upgrade that failed before Helm stored a revision, for example because the
@@ -61,7 +62,7 @@ export async function applyOnce(
  * Builds the error for a failed upgrade. It omits Flux's own message, in which Helm may quote a secret value.
  */
 function upgradeRefusal({ input }: StepContext, release: HelmRelease | undefined): Refused {
-  const mayRollBack = input.method.fromFileStorage && !input.step.startsWith("rollback-");
+  const mayRollBack = input.method.fromFileStorage && !isRollbackStep(input.step);
   return new Refused(`Flux could not upgrade the release: ${condition(release, "Ready")?.reason}`, "F54", [
     "Fix the cause, which this command shows:",
     describeRelease(input),

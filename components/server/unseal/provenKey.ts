@@ -25,6 +25,7 @@ import {
 } from "../../openbao/keys/keySource";
 import { currentLeader } from "../leader";
 import { readServerState } from "../serverState";
+import { isRollbackStep } from "../../cluster/stepIds";
 
 /**
  * The maximum size of the encoded keyring and stored keys, in characters. A keyring grows by about 200
@@ -176,14 +177,14 @@ export async function testKeyAfterKeyHolders(ctx: StepContext): Promise<void> {
       "F24",
       [
         `${addRightKey(ctx.input)}.`,
-        ctx.input.step.startsWith("rollback-")
+        isRollbackStep(ctx.input.step)
           ? "If the store was rekeyed on Raft, this rollback needs the key shares from before the cutover."
           : "If the store was rekeyed on Raft, your key may be right, but only the old file storage is available to test it. Do not put the old key back. Type the new shares by hand.",
         ...useKeyHolders(ctx.input),
       ],
     );
   // In a rollback, such an entry would mean that the migration has continued.
-  if (!ctx.input.step.startsWith("rollback-"))
+  if (!isRollbackStep(ctx.input.step))
     await ctx.journal.append({
       step: "key-test",
       beat: "done",

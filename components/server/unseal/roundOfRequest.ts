@@ -6,6 +6,7 @@ import { KubeError } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { StepContext } from "../../run/step";
 import { plannedRounds, remainingRounds, restartPurpose, type UnsealRound } from "../../run/unsealRounds";
+import { isFollowerStep, isRollbackStep } from "../../cluster/stepIds";
 
 const ANNOTATION_PREFIX = "openbao-raft-migration/round.";
 const ADDITIONAL = "Additional unseal round";
@@ -66,7 +67,7 @@ export async function roundOfRequest(
 
 /** Returns true if `step` is a step that asks for the round. The step of one follower may bring up the others, too. */
 function isAskedBy(step: string, round: UnsealRound): boolean {
-  return step === round.step || (round.stage === "replicas" && step.startsWith("follower-"));
+  return step === round.step || (round.stage === "replicas" && isFollowerStep(step));
 }
 
 /**
@@ -74,7 +75,7 @@ function isAskedBy(step: string, round: UnsealRound): boolean {
  * @param start the number of the test server's start, or undefined for a server of the StatefulSet
  */
 function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: string, start?: number): string {
-  if (step.startsWith("rollback-"))
+  if (isRollbackStep(step))
     return `Unseal round of the rollback: ${rollbackPurpose(step, pod, start)}.`;
   if (step === "restart-sealed")
     return `Unseal round of stage harden: ${pod} is restarted, to prove that the new key shares unseal it.`;

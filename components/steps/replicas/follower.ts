@@ -37,6 +37,7 @@ import {
   type Membership,
 } from "./votes";
 import { adviseOnTimeout } from "../../run/until";
+import { ordinalOf } from "../../cluster/stepIds";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -274,8 +275,8 @@ async function unsealVoters(ctx: StepContext, pods: readonly string[], ordinal: 
  * openbao-1.
  */
 function target(ctx: StepContext): { pod: string; ordinal: number } {
-  const ordinal = Number(/^follower-(\d+)$/.exec(ctx.input.step)?.[1]);
-  if (!Number.isInteger(ordinal) || ordinal < 1)
+  const ordinal = ordinalOf(ctx.input.step);
+  if (ordinal === 0)
     throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
   return { pod: podOf(ctx, ordinal), ordinal };
 }

@@ -8,6 +8,7 @@ import { asideName, isSetAside } from "../../run/setAside";
 import { lostNodeRemedy, serverPods, findDataClaim } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
 import { setFollowerAside } from "../replicas/removeFollowers";
+import { ordinalOf } from "../../cluster/stepIds";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -29,7 +30,7 @@ export const rollbackSetAside: Step<
   reads: READS,
 
   async observe(ctx): Promise<Observation<`rollback-set-aside-${number}`>> {
-    const ordinal = ordinalOf(ctx);
+    const ordinal = followerOf(ctx);
     const pod = `${ctx.input.release}-${ordinal}`;
     const [claim, entries, current, pods] = await Promise.all([
       findDataClaim(ctx, pod),
@@ -60,7 +61,7 @@ export const rollbackSetAside: Step<
   },
 
   async act(ctx): Promise<Facts<`rollback-set-aside-${number}`>> {
-    const ordinal = ordinalOf(ctx);
+    const ordinal = followerOf(ctx);
     const facts = await setFollowerAside(ctx, ordinal, asideName(await ctx.journal.entries()));
     const claim = await findDataClaim(ctx, `${ctx.input.release}-${ordinal}`);
     return { ...facts, claimUid: claim?.metadata?.uid };
@@ -69,9 +70,9 @@ export const rollbackSetAside: Step<
   verify: verifiedByAct,
 };
 
-function ordinalOf(ctx: StepContext): number {
-  const ordinal = Number(/^rollback-set-aside-(\d+)$/.exec(ctx.input.step)?.[1]);
-  if (!Number.isInteger(ordinal) || ordinal < 1)
+function followerOf(ctx: StepContext): number {
+  const ordinal = ordinalOf(ctx.input.step);
+  if (ordinal === 0)
     throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
   return ordinal;
 }

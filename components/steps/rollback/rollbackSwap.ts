@@ -20,6 +20,7 @@ import { asideName, VOLUME_FULL } from "../../run/setAside";
 import { readServerState } from "../../server/serverState";
 import { carryBack, NothingMoved, restartOnRaft } from "./carryBack";
 import { runsOnFileStorage } from "./runsOnFileStorage";
+import { isFollowerStep, ordinalOf } from "../../cluster/stepIds";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -145,7 +146,7 @@ function refusalsOf({ input }: StepContext, entries: readonly JournalEntry[]): J
   const counts = stops.map(({ observed }) => observed.pods?.length ?? 1);
   // If somebody had scaled to 0 before, step rollback-stop recorded no pods. The follower steps in the
   // journal then show how many nodes had joined.
-  const followers = allDone(entries).map(({ step }) => 1 + Number(/^follower-(\d+)$/.exec(step)?.[1] ?? 0));
+  const followers = allDone(entries).map(({ step }) => 1 + (isFollowerStep(step) ? ordinalOf(step) : 0));
   const count = Math.max(1, ...counts, ...followers);
   const start = kubectl(["scale", "statefulset", release, `--replicas=${count}`]);
   const stayOnRaft = [

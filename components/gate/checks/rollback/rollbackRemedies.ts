@@ -12,6 +12,7 @@ import { isDataMigrated } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { startsOn, unsealServer } from "../shared/remedyParts";
+import { isFollowerStep } from "../../../cluster/stepIds";
 
 const FINISH: Readonly<Record<RollbackMode, string>> = {
   "keep-writes": "Finish the rollback. It returns to file storage and keeps every write:",
@@ -84,7 +85,7 @@ export function startRaft(state: ClusterState, config: MigrationConfig): RemedyP
     ];
   const entries = valueOr(state.journal, []);
   const stop = entries.find(isEntryOf("rollback-stop", "act"));
-  const hadFollowers = entries.some(({ step }) => /^follower-\d+$/.test(step));
+  const hadFollowers = entries.some(({ step }) => isFollowerStep(step));
   const count = textsAt(stop?.observed, "pods").length || (hadFollowers ? config.replicas : 1);
   const isScaledDown = (valueOr(state.statefulSet, undefined)?.replicas ?? 0) < count;
   return [

@@ -1,0 +1,18 @@
+import assert from "node:assert/strict";
+import { isFollowerStep, isRollbackStep, lineOf, ordinalOf } from "../../../components/cluster/stepIds";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
+import { MAX_REPLICAS } from "../../../components/config/raftClusterConfig";
+import { planSteps } from "../../../components/run/plan";
+
+describe("the groups of step ids", () => {
+  const steps = Object.values(MIGRATION_METHODS).flatMap((method) => planSteps(MAX_REPLICAS, method));
+
+  it("agree with the plan for the largest cluster", () => {
+    for (const { id, stage, script } of steps) {
+      assert.equal(isRollbackStep(id), stage === "rollback", id);
+      assert.equal(isFollowerStep(id), script === "follower", id);
+      assert.equal(ordinalOf(id) > 0, ["follower", "rollbackSetAside"].includes(script), id);
+      assert.equal(lineOf(id).replace(/N$/, String(ordinalOf(id))), id);
+    }
+  });
+});
