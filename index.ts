@@ -56,34 +56,34 @@ async function plan() {
     exportEarly({ stage: "rollback", target, ...(config.rollback !== "one-node" && outageWarning(config)) });
     // A rollback replaces all stages. Pulumi removes their resources from its state, which deletes nothing in
     // the cluster.
-    const rollback = new RollbackStage("rollback", { config, movedAt: rollbackAttemptTime(history) });
+    const rollback = new RollbackStage("rollback", { config, attemptTime: rollbackAttemptTime(history) });
     return { stage: "rollback", target: exportAfter(rollback.finished, target) };
   }
   await shareSettings(gate);
   // The server config is only read from stage cutover on, because the check server-config lets the earlier
   // stages run with a config that cannot be converted to Raft.
   const store = storeFactsIn(state);
-  const live = reaches(config.stage, "cutover")
+  const liveConfig = reaches(config.stage, "cutover")
     ? await readLiveConfig(kube, config, journal, store)
     : undefined;
 
-  const parts = planPartsOf(state, config);
-  const isOnRaft = isDataMigrated(state);
-  const hasEnded = lastDone(journal, "ending") !== undefined;
+  const planParts = planPartsOf(state, config);
+  const isDataOnRaft = isDataMigrated(state);
+  const wasSummaryShown = lastDone(journal, "ending") !== undefined;
 
-  const stages = new StageChain(gate, history, parts);
+  const stages = new StageChain(gate, history, planParts);
   stages.add("network", NetworkStage, {
     config,
-    restricted: restrictedDirections(state),
-    forms: policyForms(state),
+    restrictedDirections: restrictedDirections(state),
+    policyForms: policyForms(state),
     ...policiesDigest(state),
     ...unusualLabels(state, config.release),
   });
-  stages.add("backup", BackupStage, { config, ...keySecretVersion(state), moved: isOnRaft });
-  if (live !== undefined) stages.add("cutover", CutoverStage, { config, ...live, applied: isOnRaft });
+  stages.add("backup", BackupStage, { config, keySecretVersion: keySecretVersion(state), isDataOnRaft });
+  if (liveConfig !== undefined) stages.add("cutover", CutoverStage, { config, ...liveConfig, isDataOnRaft });
   stages.add("replicas", ReplicasStage, { config, serviceValues: plannedServiceValues(state, config) });
-  stages.add("verify", VerifyStage, { config, rulesServed: valueOr(state.prometheusRules, true) });
-  stages.add("land", LandStage, { config, chart: parts.chart, hasEnded });
+  stages.add("verify", VerifyStage, { config, hasPrometheusRules: valueOr(state.prometheusRules, true) });
+  stages.add("land", LandStage, { config, chart: planParts.chart, wasSummaryShown });
   stages.add("harden", HardenStage, { config });
   if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: stages.end });
 
@@ -91,9 +91,8 @@ async function plan() {
 }
 
 /**
- * Runs the program, and logs an error instead of throwing it. An error thrown from an async program
- * can make Pulumi's SDK wait forever for the stack's outputs. A logged error also fails the run, and
- * changes nothing.
+ * Runs the program, and logs an error instead of throwing it. Pulumi would present a thrown error as an unhandled
+ * exception, with a stack trace. A logged error also fails the run, and changes nothing.
  */
 async function main() {
   try {

@@ -39,7 +39,9 @@ export function isFollowerStep(step: string): boolean {
 
 /** Returns the ordinal of the follower that the step adds, or whose data it moves aside. Returns 0 for any other step. */
 export function ordinalOf(step: string): number {
-  return Math.max(...[FOLLOWER_STEPS, SET_ASIDE_STEPS].map((ids: readonly string[]) => ids.indexOf(step))) + 1;
+  return (
+    Math.max(...[FOLLOWER_STEPS, SET_ASIDE_STEPS].map((ids: readonly string[]) => ids.indexOf(step))) + 1
+  );
 }
 
 /** Returns the id under which the plan lists a step. That has an `N` in place of a follower's ordinal. */

@@ -21,6 +21,8 @@ type Line<Id = string, File = string> = readonly [
 /** A line compiles only if a step's file has registered that id together with that file name. */
 type RegisteredLine = { [Id in keyof StepRegistry]: Line<Id, StepRegistry[Id]["file"]> }[keyof StepRegistry];
 
+export type LineId = RegisteredLine[0];
+
 interface Options extends Pick<StepRecord, "rollbackModes"> {
   /** Makes the step optional. `label` names the condition in the manual. */
   readonly needs?: { readonly label: string; readonly isMet: (config: MigrationConfig) => boolean };
@@ -72,7 +74,7 @@ const IF_NEW_UNSEAL = onlyIf(
   ({ harden }) => (harden?.seal ?? harden?.shares) !== undefined,
 );
 
-/** All steps in their order. A new step needs a line here and a file below components/steps. */
+/** All steps in their order. A new step needs a line here, a line in its stage, and a file below components/steps. */
 // prettier-ignore
 const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   // step                  script               touches  paths     guards against
@@ -240,6 +242,11 @@ export function stepsForConfig(config: MigrationConfig): StepRecord[] {
   const isOmitted = ({ needs, rollbackModes }: Options) =>
     needs?.isMet(config) === false || rollbackModes?.includes(rollbackMode) === false;
   return expanded.filter(({ options }) => !isOmitted(options)).map(({ record }) => record);
+}
+
+/** Returns the ids of a stage's lines in their order, for all configs and migration methods. */
+export function linesOfStage(stage: PlanStage): LineId[] {
+  return [...new Set(PLAN[stage].map(([id]) => id))];
 }
 
 /** Returns, in order, the steps that step stop repeats if an earlier run did them. */

@@ -16,7 +16,14 @@ export const WATCHER_FILE = "OPENBAO_MIGRATION_WATCHER";
 
 const POLL_MS = 1_000;
 /** The steps that may wait a long time for people while the server runs, and that are safe to end at any point. */
-const WAITS_FOR_PEOPLE: readonly string[] = ["trial", "trial-cutover", "ask-raft-values", "ask-replicas", "rollback-trial", "rollback-ask-values"];
+const WAITS_FOR_PEOPLE: readonly string[] = [
+  "trial",
+  "trial-cutover",
+  "ask-raft-values",
+  "ask-replicas",
+  "rollback-trial",
+  "rollback-ask-values",
+];
 
 function isUnwatched(): boolean {
   const file = process.env[WATCHER_FILE];

@@ -6,12 +6,8 @@ import type { ClusterState } from "../gate/read/clusterState";
 export interface BackupStageArgs extends StageArgs {
   /** The resourceVersion of the key Secret. If it changes, the step that tests the key runs again. */
   readonly keySecretVersion?: string;
-  /**
-   * True if the data is already on Raft. A change of the key Secret then no longer makes these steps run
-   * again.
-   * @default false
-   */
-  readonly moved?: boolean;
+  /** True if the data is already on Raft. @default false */
+  readonly isDataOnRaft?: boolean;
 }
 
 /**
@@ -21,13 +17,21 @@ export interface BackupStageArgs extends StageArgs {
 export class BackupStage extends MigrationStage {
   constructor(name: string, args: BackupStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("backup", "openbao-migration:components:BackupStage", name, args.config, opts);
-    const { keySecretVersion, moved = false } = args;
-    const version = keySecretVersion === undefined ? {} : { keySecretVersion };
-    this.remainingSteps({
-      inputs: { "key-proof": version, snapshot: version },
-      keepsInput: moved ? ["key-proof", "snapshot"] : [],
-    });
-    this.registerOutputs({});
+    // The key is tested again when the key Secret changes (F26), until the data is on Raft.
+    const testsKey = { rerunOn: { keySecretVersion: args.keySecretVersion }, keepsInput: args.isDataOnRaft };
+
+    this.step("inventory-backup");
+
+    // Migration method migrate: copy the file storage, test the key on it, and migrate a copy as a trial.
+    this.step("file-copy");
+    this.step("key-proof", testsKey);
+    this.step("trial");
+    this.step("backup-file");
+
+    // The other methods: test a snapshot, or check what the user's Jobs can rebuild.
+    this.step("snapshot", testsKey);
+    this.step("reseed-check-backup");
+    this.end();
   }
 }
 
@@ -36,8 +40,7 @@ export class BackupStage extends MigrationStage {
  * makes the key test run again when the Secret changes (F26). With a key file, it returns the time of that
  * file's last change instead.
  */
-export function keySecretVersion(state: ClusterState): { readonly keySecretVersion?: string } {
+export function keySecretVersion(state: ClusterState): string | undefined {
   const { keyFile, resourceVersion } = valueOr(state.keySecret, undefined) ?? {};
-  const version = keyFile !== undefined && keyFile.fault === undefined ? keyFile.version : resourceVersion;
-  return version === undefined ? {} : { keySecretVersion: version };
+  return keyFile !== undefined && keyFile.fault === undefined ? keyFile.version : resourceVersion;
 }

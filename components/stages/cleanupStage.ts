@@ -8,7 +8,7 @@ import { MigrationStage, type StageArgs } from "./stage";
 export class CleanupStage extends MigrationStage {
   constructor(name: string, args: StageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cleanup", "openbao-migration:components:CleanupStage", name, args.config, opts);
-    this.remainingSteps();
-    this.registerOutputs({});
+    this.step("cleanup-file-data");
+    this.end();
   }
 }

@@ -11,14 +11,11 @@ import { MigrationStage, type StageArgs } from "./stage";
 const ERROR_IS_LOGGED = 32;
 
 export interface CutoverStageArgs extends StageArgs, LiveConfig {
-  /** True once the live release is on Raft. */
-  readonly applied: boolean;
+  /** True if the data is already on Raft. Pulumi then no longer changes the Helm values. */
+  readonly isDataOnRaft: boolean;
 }
 
-/**
- * Stage cutover moves the data to one Raft node. The resources are declared in the order in which they run, and
- * each step also waits for the step above it in run/plan.ts.
- */
+/** Stage cutover moves the data to one Raft node. The plan (run/plan.ts) says which steps each migration method has. */
 export class CutoverStage extends MigrationStage {
   constructor(name: string, args: CutoverStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cutover", "openbao-migration:components:CutoverStage", name, args.config, opts);
@@ -27,37 +24,51 @@ export class CutoverStage extends MigrationStage {
     const userAppliesValues = deliveryOf(config).userAppliesValues && fromFileStorage;
 
     // 1. While the old server runs: pause the release, take the inventory, and repeat the tests of stage backup.
-    const tested = this.stepsBefore(userAppliesValues ? "ask-raft-values" : "stop");
+    this.step("pause");
+    this.step("inventory-cutover");
+    this.step("key-proof-cutover");
+    this.step("trial-cutover");
+    this.step("reseed-check");
 
-    // 2. If the user's own tool applies the chart, the next step shows the user these Helm values.
-    const valuesToShow = userAppliesValues ? this.raftValues(name, args, tested) : [];
+    // 2. If the user's own tool applies the chart, show the user the Helm values for Raft.
+    this.step("ask-raft-values", { after: userAppliesValues ? this.raftValues(name, args) : [] });
 
-    // 3. The outage: stop the server, and copy the data. In a migration from file storage, step stop first applies
-    // the Helm values, and its process continues with the next steps until the server is unsealed.
-    const copied = this.stepsBefore("flip", {
-      dependsOn: valuesToShow,
-    });
+    // 3. The outage: stop the server, and copy the data or move it aside. In a migration from file storage, step stop
+    // first applies the Helm values, and its process does the work of carry, flip, roll and unseal-0, which then find it done.
+    this.step("stop");
+    this.step("carry");
+    this.step("final-snapshot");
+    this.step("set-aside");
 
     // 4. With every other delivery, the Helm values become a resource here, when they can no longer start a server on the wrong store.
-    const values = userAppliesValues ? [] : this.raftValues(name, args, [...tested, ...copied]);
+    this.step("flip", { after: userAppliesValues ? [] : this.raftValues(name, args) });
+    this.step("roll");
 
-    // 5. Make sure that the server runs on Raft, unseal it, and compare its content with the inventory.
-    this.remainingSteps({ dependsOn: values });
-    this.registerOutputs({});
+    // 5. Fill an empty store from a snapshot or initialise it, and unseal the server.
+    this.step("restore");
+    this.step("init");
+    this.step("git-keys");
+    this.step("unseal-0");
+
+    // 6. Keep any server from starting on the old store, and compare the content or take its new inventory.
+    this.step("fence-file-storage");
+    this.step("restore-issuer");
+    this.step("compare-cutover");
+    this.step("inventory-restored");
+    this.step("reseed-jobs");
+    this.step("inventory-reseeded");
+    this.end();
   }
 
-  /** Declares the Helm values for Raft after the given steps. A server that already ran on Raft needs none. */
-  private raftValues(
-    name: string,
-    args: CutoverStageArgs,
-    after: readonly MigrationStep[],
-  ): pulumi.Resource[] {
-    const { config, applied } = args;
-    const raftConfig = raftConfigAfter(after.at(-1), args);
+  /** Declares the Helm values for Raft after the steps so far. A server that already ran on Raft needs none. */
+  private raftValues(name: string, args: CutoverStageArgs): pulumi.Resource[] {
+    const { config, isDataOnRaft } = args;
+    const lastStep = this.steps.at(-1);
+    const raftConfig = raftConfigAfter(lastStep, args);
     if (raftConfig === undefined) return [];
     const { namespace, release, delivery, helmRelease } = config;
-    const values = { namespace, release, delivery, helmRelease, raftConfig, applied };
-    return [new OpenBaoRelease(`${name}-release`, values, { parent: this, dependsOn: after.at(-1) })];
+    const values = { namespace, release, delivery, helmRelease, raftConfig, isDataOnRaft };
+    return [new OpenBaoRelease(`${name}-release`, values, { parent: this, dependsOn: lastStep })];
   }
 }
 
@@ -74,7 +85,7 @@ function raftConfigAfter(
   return pulumi.unsecret(step.finished).apply(() => rereadRaftConfig().catch(endRun));
 }
 
-/** Pulumi's SDK can wait forever for a resource whose input has failed. No step is running at this point. */
+/** Ends the run with a plain message, where Pulumi would print a stack trace. No step is running at this point. */
 async function endRun(error: Error): Promise<never> {
   await pulumi.log.error(
     `The Helm values for Raft could not be read: ${error.message}. Nothing is lost, and the next run continues from here.`,

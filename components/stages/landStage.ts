@@ -9,7 +9,7 @@ export interface LandStageArgs extends StageArgs {
    * True if an earlier run has already printed the final summary of step ending.
    * @default false
    */
-  readonly hasEnded?: boolean;
+  readonly wasSummaryShown?: boolean;
 }
 
 /**
@@ -19,17 +19,18 @@ export interface LandStageArgs extends StageArgs {
 export class LandStage extends MigrationStage {
   constructor(name: string, args: LandStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("land", "openbao-migration:components:LandStage", name, args.config, opts);
+    this.step("git-keys-land");
+    this.step("land-git");
+    this.step("resume");
     // Step zero-drift checks the state at one moment, so a later change of the chart must not make it run
     // again.
-    this.stepsBefore("ending", {
-      inputs: { "zero-drift": { chart: args.chart } },
-      keepsInput: ["zero-drift"],
-    });
-    const [ending] = this.remainingSteps();
+    this.step("zero-drift", { findings: { chart: args.chart }, keepsInput: true });
+    this.step("hand-back");
+    this.step("ending");
     // In a terminal, Pulumi shows a step's output only while the step runs, so the final summary is logged
     // again here.
-    if (args.hasEnded !== true) ending?.finished.apply((json) => this.logSummary(json));
-    this.registerOutputs({});
+    if (args.wasSummaryShown !== true) this.steps.at(-1)?.finished.apply((json) => this.logSummary(json));
+    this.end();
   }
 
   private async logSummary(result: string | undefined): Promise<void> {

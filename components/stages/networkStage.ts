@@ -6,8 +6,8 @@ import { MigrationStage, type StageArgs } from "./stage";
 
 export interface NetworkStageArgs extends StageArgs {
   /** Directions in which the server's pods are restricted by the user's own policies. */
-  readonly restricted: RestrictedDirections;
-  readonly forms?: PolicyForms;
+  readonly restrictedDirections: RestrictedDirections;
+  readonly policyForms?: PolicyForms;
   /**
    * The labels of the server's pods. Set only if they differ from the labels that the official chart uses for
    * this release name.
@@ -27,28 +27,26 @@ export class NetworkStage extends MigrationStage {
     const { namespace, release } = args.config;
     const podLabels = args.podLabels && { podLabels: args.podLabels };
     const pods = { namespace, release, ...podLabels };
-    const { kubernetes, cilium } = args.restricted;
+    const { kubernetes, cilium } = args.restrictedDirections;
     const policies = [
       new RaftNetworkPolicy(
         `${name}-policy`,
-        { ...pods, ...args.forms?.kubernetes, directions: kubernetes },
+        { ...pods, ...args.policyForms?.kubernetes, directions: kubernetes },
         { parent: this },
       ),
       new RaftCiliumPolicy(
         `${name}-cilium`,
         {
           ...pods,
-          ...args.forms?.cilium,
-          onlyAllows: args.forms?.cilium?.oldCilium !== true,
+          ...args.policyForms?.cilium,
+          onlyAllows: args.policyForms?.cilium?.oldCilium !== true,
           directions: cilium,
         },
         { parent: this },
       ),
     ];
-    this.stepsBefore("network-probe");
-    const { policiesDigest } = args;
-    const inputs = { "network-probe": policiesDigest === undefined ? {} : { policiesDigest } };
-    this.remainingSteps({ inputs, dependsOn: policies });
-    this.registerOutputs({});
+    this.step("talos-firewall");
+    this.step("network-probe", { after: policies, rerunOn: { policiesDigest: args.policiesDigest } });
+    this.end();
   }
 }

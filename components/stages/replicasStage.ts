@@ -20,7 +20,9 @@ export class ReplicasStage extends MigrationStage {
     const { serviceValues = [] } = args;
 
     // 1. Change the Services, and start the followers.
-    const started = this.stepsBefore("apply-replicas", { inputs: { "service-values": { serviceValues } } });
+    this.step("service-values", { findings: { serviceValues } });
+    this.step("ask-replicas");
+    this.step("follower-N");
 
     // 2. Set the replica count in the Helm values. If the user's own tool applies the chart, step ask-replicas has
     // already had it applied, before the first follower started.
@@ -34,10 +36,10 @@ export class ReplicasStage extends MigrationStage {
     };
     const count = deliveryOf(args.config).userAppliesValues
       ? []
-      : [new ReplicaChange(`${name}-count`, values, { parent: this, dependsOn: started.at(-1) })];
+      : [new ReplicaChange(`${name}-count`, values, { parent: this, dependsOn: this.steps.at(-1) })];
 
     // 3. Have the release applied with that count.
-    this.remainingSteps({ dependsOn: count });
-    this.registerOutputs({});
+    this.step("apply-replicas", { after: count });
+    this.end();
   }
 }

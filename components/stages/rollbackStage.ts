@@ -1,10 +1,9 @@
 import * as pulumi from "@pulumi/pulumi";
-import { stepsForConfig } from "../run/plan";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface RollbackStageArgs extends StageArgs {
-  /** The result of `rollbackAttemptTime`. Stacks store it under this name. */
-  readonly movedAt?: string | undefined;
+  /** The result of `rollbackAttemptTime`. The finished steps run again when it changes. */
+  readonly attemptTime?: string | undefined;
 }
 
 /**
@@ -16,13 +15,35 @@ export class RollbackStage extends MigrationStage {
   readonly finished: pulumi.Output<unknown>;
 
   constructor(name: string, args: RollbackStageArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("rollback", "openbao-migration:components:RollbackStage", name, args.config, opts);
-    const { config, movedAt } = args;
-    const own = stepsForConfig(config).filter(({ stage }) => stage === "rollback");
-    const steps = this.remainingSteps({
-      inputs: Object.fromEntries(own.map(({ id }) => [id, movedAt === undefined ? {} : { movedAt }])),
-    });
-    this.finished = pulumi.all(steps.map(({ finished }) => finished));
-    this.registerOutputs({});
+    const rerunOn = { movedAt: args.attemptTime };
+    super("rollback", "openbao-migration:components:RollbackStage", name, args.config, opts, rerunOn);
+
+    // 1. While OpenBao is available: pause the release, and test what the rollback mode needs.
+    this.step("rollback-begin");
+    this.step("rollback-inventory");
+    this.step("rollback-trial");
+
+    // 2. The modes that keep the writes: reduce the cluster to its first node.
+    this.step("rollback-one-voter");
+    this.step("rollback-one-node");
+
+    // 3. Back to file storage. The outage lasts from step rollback-stop to step rollback-unseal.
+    this.step("rollback-ask-values");
+    this.step("rollback-key");
+    this.step("rollback-stop");
+    this.step("rollback-swap");
+    this.step("rollback-init");
+    this.step("rollback-values");
+    this.step("rollback-unseal");
+
+    // 4. Compare the content, resume the release, and prepare the volumes for another migration.
+    this.step("rollback-issuer");
+    this.step("rollback-compare");
+    this.step("rollback-resume");
+    this.step("rollback-set-aside-N");
+    this.step("rollback-flux");
+
+    this.finished = pulumi.all(this.steps.map(({ finished }) => finished));
+    this.end();
   }
 }

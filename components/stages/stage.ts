@@ -1,7 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
+import { lineOf } from "../cluster/stepIds";
 import type { MigrationConfig } from "../config/configSchema";
 import { MigrationStep } from "./migrationStep";
-import { stepsForConfig } from "../run/plan";
+import { linesOfStage, stepsForConfig, type LineId } from "../run/plan";
 import type { PlanStage, StepRecord } from "../run/stepRecord";
 import { inputOfStep } from "../steps/inputOfStep";
 import type { Findings, Triggers } from "../run/stepInput";
@@ -11,21 +12,26 @@ export interface StageArgs {
 }
 
 interface StepOptions {
-  /** Additional input, by step id. */
-  readonly inputs?: Readonly<Record<string, Findings & Triggers>>;
-  /** The ids of the steps that must not run again when their input changes. */
-  readonly keepsInput?: readonly string[];
-  /** What the first of the steps waits for, besides the step before it. */
-  readonly dependsOn?: readonly pulumi.Resource[];
+  /** The values from the gate that the step declares in its `reads`. */
+  readonly findings?: Findings;
+  /** The step does not read these values, but runs again when one of them changes. */
+  readonly rerunOn?: Triggers;
+  /** True if the finished step must not run again when its input changes. */
+  readonly keepsInput?: boolean;
+  /** What the step waits for, besides the step before it. */
+  readonly after?: readonly pulumi.Resource[];
 }
 
 /**
- * The base class of the stages. It creates the stage's steps in the order of run/plan.ts, each with `dependsOn` on
- * the step before it. A stage declares its other resources between those steps.
+ * The base class of the stages. A stage names all its steps in their order, and declares its other resources between
+ * them. The plan (run/plan.ts) decides which of those steps a config needs. A stage whose steps differ from the plan's
+ * throws an error, whatever the config is.
  */
 export abstract class MigrationStage extends pulumi.ComponentResource {
-  private readonly steps: MigrationStep[] = [];
-  private readonly plan: StepRecord[];
+  /** The steps that have been created so far. Each depends on the one before it. */
+  protected readonly steps: MigrationStep[] = [];
+  private readonly needed: readonly StepRecord[];
+  private readonly remaining: LineId[];
 
   constructor(
     stage: PlanStage,
@@ -33,38 +39,37 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
     private readonly stageName: string,
     private readonly config: MigrationConfig,
     opts?: pulumi.ComponentResourceOptions,
+    /** Every step of the stage runs again when one of these values changes. */
+    private readonly rerunOn?: Triggers,
   ) {
     super(type, stageName, {}, opts);
-    this.plan = stepsForConfig(config).filter((record) => record.stage === stage);
+    this.needed = stepsForConfig(config);
+    this.remaining = linesOfStage(stage);
   }
 
-  /** Creates, in the plan's order, all steps that have not been created yet. */
-  protected remainingSteps(options: StepOptions = {}): MigrationStep[] {
-    return this.stepsBefore(undefined, options);
-  }
-
-  /** Like `remainingSteps`, but stops before the step `until` if the plan has it. */
-  protected stepsBefore(
-    until: string | undefined,
-    { inputs = {}, keepsInput = [], dependsOn = [] }: StepOptions = {},
-  ): MigrationStep[] {
-    const first = this.steps.length;
-    for (const record of this.plan.slice(first)) {
-      if (record.id === until) break;
-      const input = { ...inputOfStep(record, this.config, inputs[record.id]), ...inputs[record.id] };
-      const after = [...this.steps.slice(-1), ...(this.steps.length === first ? dependsOn : [])];
-      const step = new MigrationStep(
-        `${this.stageName}-${record.id}`,
-        {
-          record,
-          input,
-          namespaceUid: this.config.namespaceUid,
-          ...(keepsInput.includes(record.id) && { keepsInput: true }),
-        },
-        { parent: this, dependsOn: after },
-      );
-      this.steps.push(step);
+  /** Creates the step if the config needs it. An id that ends with `N` creates one step for each follower. */
+  protected step(id: LineId, { findings, rerunOn, keepsInput, after = [] }: StepOptions = {}): void {
+    this.expectNext(id);
+    const { config } = this;
+    for (const record of this.needed.filter((one) => lineOf(one.id) === id)) {
+      const input = { ...inputOfStep(record, config, findings), ...this.rerunOn, ...rerunOn };
+      const args = { record, input, namespaceUid: config.namespaceUid, keepsInput };
+      const dependsOn = [...this.steps.slice(-1), ...after];
+      this.steps.push(new MigrationStep(`${this.stageName}-${record.id}`, args, { parent: this, dependsOn }));
     }
-    return this.steps.slice(first);
+  }
+
+  /** Ends the declaration of the stage. */
+  protected end(): void {
+    this.expectNext(undefined);
+    this.registerOutputs({});
+  }
+
+  private expectNext(id: LineId | undefined): void {
+    const planned = this.remaining.shift();
+    if (id !== planned)
+      throw new Error(
+        `stage ${this.stageName} continues with ${id ?? "no step"}, but run/plan.ts with ${planned ?? "no step"}; this is a bug`,
+      );
   }
 }

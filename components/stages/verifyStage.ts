@@ -4,7 +4,7 @@ import { MigrationStage, type StageArgs } from "./stage";
 
 export interface VerifyStageArgs extends StageArgs {
   /** False only if the cluster is known to lack the PrometheusRule CRD. */
-  readonly rulesServed: boolean;
+  readonly hasPrometheusRules: boolean;
 }
 
 /**
@@ -15,13 +15,19 @@ export class VerifyStage extends MigrationStage {
   constructor(name: string, args: VerifyStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("verify", "openbao-migration:components:VerifyStage", name, args.config, opts);
     const { namespace, release, replicas, alerts } = args.config;
-    if (alerts.enabled && args.rulesServed) {
+    if (alerts.enabled && args.hasPrometheusRules) {
       const { labels } = alerts;
       // This name is fixed, and does not change with the stage's name after a rollback. Under a new name,
       // Pulumi would create the same object again, and then drop the old resource.
       new OpenBaoAlerts("verify-alerts", { namespace, release, replicas, labels }, { parent: this });
     }
-    this.remainingSteps();
-    this.registerOutputs({});
+    this.step("compare-verify");
+    this.step("failover-drill");
+    this.step("restart-nodes");
+    this.step("compare-restarted");
+    this.step("external-secrets");
+    this.step("services");
+    this.step("snapshot-drill");
+    this.end();
   }
 }

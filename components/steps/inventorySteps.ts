@@ -95,7 +95,8 @@ export function inventoryStep(
         method.fromFileStorage && label === "cutover"
           ? await loadInventory(ctx.kube, namespace, "backup")
           : undefined;
-      const take = () => takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
+      const take = () =>
+        takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
       const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
       if (unread !== undefined) ctx.log(unread);
@@ -228,7 +229,8 @@ export async function takeInventoryFromLeader(
 export async function takeInventoryFromPod(
   ctx: StepContext<"strict">,
   pod: string,
-  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> & Pick<Pacing, "readsValuesLater"> = {},
+  options: Pick<InventoryOptions, "before" | "seconds" | "namesOnly" | "addedByName" | "sample"> &
+    Pick<Pacing, "readsValuesLater"> = {},
 ): Promise<Inventory> {
   const [key, rootToken, window] = await Promise.all([
     inventoryKey(ctx.kube, ctx.input.namespace),

@@ -54,10 +54,21 @@ interface OngoingOutage {
 
 /** The steps that can only complete while OpenBao is available. */
 const NEEDS_SERVER = [
-  "inventory-backup", "inventory-cutover", "inventory-restored", "inventory-reseeded", "inventory-harden",
-  "compare-cutover", "compare-verify", "compare-restarted", "compare-hardened",
+  "inventory-backup",
+  "inventory-cutover",
+  "inventory-restored",
+  "inventory-reseeded",
+  "inventory-harden",
+  "compare-cutover",
+  "compare-verify",
+  "compare-restarted",
+  "compare-hardened",
   ...FOLLOWER_STEPS,
-  "failover-drill", "snapshot-command", "rollback-compare", "rollback-resume", "rollback-one-node",
+  "failover-drill",
+  "snapshot-command",
+  "rollback-compare",
+  "rollback-resume",
+  "rollback-one-node",
 ] as const;
 
 /**
@@ -125,9 +136,7 @@ function showsAvailable(entry: JournalEntry): boolean {
   // If the rollback could not copy the data back to file storage, it has restarted the server on Raft.
   if (isEntryOf("rollback-swap", "refused")(entry)) return refusalIn(entry).restartedOnRaft === true;
   if (isEntryOf(UNSEAL_STEPS, "done", "found")(entry)) return entry.observed.note === undefined;
-  return (
-    isEntryOf("rollback-trial", "act")(entry) || isEntryOf(NEEDS_SERVER, "done")(entry)
-  );
+  return isEntryOf("rollback-trial", "act")(entry) || isEntryOf(NEEDS_SERVER, "done")(entry);
 }
 
 /** True if the entry can only have been written after the server had left the file storage. */

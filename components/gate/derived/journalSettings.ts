@@ -37,7 +37,8 @@ export function methodOfSteps(entries: readonly JournalEntry[]): MethodName | un
     isEntryOf(["file-copy", "trial-cutover", "reseed-check-backup", "reseed-check", "snapshot"], "done"),
   );
   if (last === undefined) return undefined;
-  if (last.step !== "snapshot") return isEntryOf(["reseed-check-backup", "reseed-check"])(last) ? "reseed" : "migrate";
+  if (last.step !== "snapshot")
+    return isEntryOf(["reseed-check-backup", "reseed-check"])(last) ? "reseed" : "migrate";
   if (textAt(entries.findLast(isEntryOf("snapshot", "act")), "observed", "from") === "file")
     return "restore-file";
   return entries.some(isEntryOf("stop", "act")) ? "restore" : undefined;

@@ -75,8 +75,7 @@ function isAskedBy(step: string, round: UnsealRound): boolean {
  * @param start the number of the test server's start, or undefined for a server of the StatefulSet
  */
 function unnumberedHeading({ input: { step, replicas } }: StepContext, pod: string, start?: number): string {
-  if (isRollbackStep(step))
-    return `Unseal round of the rollback: ${rollbackPurpose(step, pod, start)}.`;
+  if (isRollbackStep(step)) return `Unseal round of the rollback: ${rollbackPurpose(step, pod, start)}.`;
   if (step === "restart-sealed")
     return `Unseal round of stage harden: ${pod} is restarted, to prove that the new key shares unseal it.`;
   if (["unseal-command", "restart-command", "repair-command"].includes(step)) return "Unseal round:";

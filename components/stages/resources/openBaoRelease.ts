@@ -11,10 +11,10 @@ export interface OpenBaoReleaseArgs extends ReleaseName {
   /** The Helm value with the config for Raft: the server's existing config with a changed storage stanza. */
   readonly raftConfig: pulumi.Input<string | object>;
   /**
-   * True once the live release is on Raft. From then on Git determines the values, and Pulumi ignores changes
+   * True once the data is on Raft. From then on Git determines the values, and Pulumi ignores changes
    * to this resource's inputs.
    */
-  readonly applied: boolean;
+  readonly isDataOnRaft: boolean;
 }
 
 /**
@@ -41,7 +41,7 @@ export class OpenBaoRelease extends pulumi.ComponentResource {
       {
         parent: this,
         retainOnDelete: true,
-        ...(args.applied && {
+        ...(args.isDataOnRaft && {
           ignoreChanges: [deliveryOf(args).patched === undefined ? "data" : "spec", "metadata"],
         }),
       },

@@ -276,8 +276,7 @@ async function unsealVoters(ctx: StepContext, pods: readonly string[], ordinal: 
  */
 function target(ctx: StepContext): { pod: string; ordinal: number } {
   const ordinal = ordinalOf(ctx.input.step);
-  if (ordinal === 0)
-    throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
+  if (ordinal === 0) throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
   return { pod: podOf(ctx, ordinal), ordinal };
 }
 

@@ -72,7 +72,6 @@ export const rollbackSetAside: Step<
 
 function followerOf(ctx: StepContext): number {
   const ordinal = ordinalOf(ctx.input.step);
-  if (ordinal === 0)
-    throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
+  if (ordinal === 0) throw new Error(`step "${ctx.input.step}" names no follower; this is a bug`);
   return ordinal;
 }

@@ -71,7 +71,7 @@ describe("the fields that this program owns", () => {
   it("are, of the values, exactly those that the layers write: one field, one layer (F53)", async () => {
     const seen = await recordResources(true, () => {
       const names = { namespace: "openbao", release: "openbao" };
-      new OpenBaoRelease("r", { ...names, raftConfig: "hcl", applied: false });
+      new OpenBaoRelease("r", { ...names, raftConfig: "hcl", isDataOnRaft: false });
       new ReplicaChange("c", { ...names, replicas: 3 });
     });
     const layers = seen.filter(({ type }) => type.endsWith("HelmReleasePatch"));

@@ -85,7 +85,7 @@ describe("delivery external", () => {
     assert.ok(steps.indexOf("ask-raft-values") < steps.indexOf("stop"));
     assert.ok(steps.indexOf("ask-replicas") < steps.indexOf("follower-1"));
     const seen = await recordResources(true, () => {
-      new CutoverStage("cutover", { config, raftConfig: "hcl", applied: false });
+      new CutoverStage("cutover", { config, raftConfig: "hcl", isDataOnRaft: false });
       new ReplicasStage("replicas", { config });
     });
     // Pulumi names what a component has made in place of the component.

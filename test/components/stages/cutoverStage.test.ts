@@ -17,18 +17,18 @@ describe("the Helm values of stage cutover", () => {
       ["file-copy", "done", { largest: 1_200_000 }],
     ]);
     const seen = await recordResources(false, () => {
-      new CutoverStage("cutover", { config, ...live, applied: false });
+      new CutoverStage("cutover", { config, ...live, isDataOnRaft: false });
     });
     const values = seen.find(({ type }) => type.startsWith("kubernetes:"));
     assert.match(JSON.stringify(values?.inputs), /max_entry_size = \\"2097152.*disable_cache = true/);
   });
 
-  it("end the program if they cannot be read again, because Pulumi would wait forever", async () => {
+  it("end the program with a plain message if they cannot be read again", async () => {
     const exit = mock.method(process, "exit", () => undefined);
     const logged = mock.method(pulumi.log, "error", () => Promise.resolve());
     const live = { raftConfig: "outdated", rereadRaftConfig: () => Promise.reject(new Error("no answer")) };
     const seen = await recordResources(false, () => {
-      new CutoverStage("cutover", { config: configOf({ stage: "cutover" }), ...live, applied: false });
+      new CutoverStage("cutover", { config: configOf({ stage: "cutover" }), ...live, isDataOnRaft: false });
     }).finally(() => mock.restoreAll());
     assert.match(
       String(logged.mock.calls[0]?.arguments[0]),

@@ -69,7 +69,7 @@ describe("the stages of the way back and of cleanup", () => {
     ).length;
     for (const movedAt of ["2026-11-24T08:00:00Z", "2026-11-24T09:00:00Z"]) {
       made.length = 0;
-      new RollbackStage("rollback", { config: configOf({ rollback: true }), movedAt });
+      new RollbackStage("rollback", { config: configOf({ rollback: true }), attemptTime: movedAt });
       await settle(count);
       inputs.push(...commands().map((one) => JSON.stringify(one.inputs["environment"])));
     }

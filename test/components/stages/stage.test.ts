@@ -2,13 +2,15 @@ import assert from "node:assert/strict";
 import { programDigest } from "../../../components/run/evidence/programDigest";
 import * as pulumi from "@pulumi/pulumi";
 import { configSchema, STAGES } from "../../../components/config/configSchema";
-import { stepsForConfig } from "../../../components/run/plan";
+import { stepsForConfig, type LineId } from "../../../components/run/plan";
 import { NetworkStage } from "../../../components/stages/networkStage";
 import { BackupStage } from "../../../components/stages/backupStage";
 import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { ReplicasStage } from "../../../components/stages/replicasStage";
 import { RollbackStage } from "../../../components/stages/rollbackStage";
 import { VerifyStage } from "../../../components/stages/verifyStage";
+import { HardenStage } from "../../../components/stages/hardenStage";
+import { MigrationStage } from "../../../components/stages/stage";
 import { LandStage } from "../../../components/stages/landStage";
 import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput";
 import { type Recorded, recordResources } from "../../support/recordResources";
@@ -24,19 +26,24 @@ const config = configSchema.parse({
 const PLAN = stepsForConfig(config).filter(({ stage }) => (STAGES as readonly string[]).includes(stage));
 
 /** All stages, each after the one before, as index.ts makes them. */
-function build(applied = false): void {
+function build(isDataOnRaft = false): void {
   const args = { config };
   let previous: pulumi.Resource[] = [];
   const stage = (make: (opts: pulumi.ComponentResourceOptions) => pulumi.Resource): void => {
     previous = [make({ dependsOn: previous })];
   };
   stage(
-    (o) => new NetworkStage("network", { ...args, restricted: { kubernetes: ["Ingress"], cilium: [] } }, o),
+    (o) =>
+      new NetworkStage(
+        "network",
+        { ...args, restrictedDirections: { kubernetes: ["Ingress"], cilium: [] } },
+        o,
+      ),
   );
   stage((o) => new BackupStage("backup", args, o));
-  stage((o) => new CutoverStage("cutover", { ...args, raftConfig: "hcl", applied }, o));
+  stage((o) => new CutoverStage("cutover", { ...args, raftConfig: "hcl", isDataOnRaft }, o));
   stage((o) => new ReplicasStage("replicas", args, o));
-  stage((o) => new VerifyStage("verify", { ...args, rulesServed: false }, o));
+  stage((o) => new VerifyStage("verify", { ...args, hasPrometheusRules: false }, o));
   stage((o) => new LandStage("land", { ...args, chart: "openbao 0.29.2" }, o));
 }
 
@@ -221,6 +228,12 @@ describe("the order within a stage (F52)", () => {
       "rollback-rollback-begin",
     ));
 
+  it("is one chain in stage harden", () =>
+    assertChain(
+      () => new HardenStage("harden", { config: { ...config, harden: { rootToken: "revoke" } as never } }),
+      "harden-inventory-harden",
+    ));
+
   it("is one chain in stage replicas if there is no follower", () =>
     assertChain(
       () => new ReplicasStage("replicas", { config: { ...config, replicas: 1 } }),
@@ -228,9 +241,27 @@ describe("the order within a stage (F52)", () => {
     ));
 });
 
+describe("a stage whose steps differ from the plan", () => {
+  class Land extends MigrationStage {
+    constructor(ids: readonly LineId[]) {
+      super("land", "test:Land", "land", config);
+      for (const id of ids) this.step(id);
+      this.end();
+    }
+  }
+  const declare = (ids: readonly LineId[], error: RegExp) =>
+    recordResources(true, () => assert.throws(() => new Land(ids), error));
+
+  it("is an error if it leaves out a step, even one that this config does not need", () =>
+    declare(["land-git"], /continues with land-git, but run\/plan.ts with git-keys-land/));
+
+  it("is an error if it ends early", () =>
+    declare(["git-keys-land", "land-git"], /continues with no step, but run\/plan.ts with resume/));
+});
+
 describe("the values layer of the cutover", () => {
-  const layer = async (applied: boolean) =>
-    (await recordResources(true, () => build(applied))).find(
+  const layer = async (isDataOnRaft: boolean) =>
+    (await recordResources(true, () => build(isDataOnRaft))).find(
       ({ name, type }) => name === "cutover-release" && type.startsWith("kubernetes:"),
     )!;
 

@@ -162,7 +162,9 @@ describe("resources in other projects' kinds", () => {
 
   it("has Cilium's switch in stage network", async () => {
     const restricted = { kubernetes: [], cilium: ["Ingress" as const] };
-    const objects = await clusterObjects(() => new NetworkStage("x", { config: configOf({}), restricted }));
+    const objects = await clusterObjects(
+      () => new NetworkStage("x", { config: configOf({}), restrictedDirections: restricted }),
+    );
     assert.match(
       JSON.stringify(objects),
       /"enableDefaultDeny":\{"(?:in|e)gress":false,"(?:in|e)gress":false\}/,
