@@ -1,4 +1,5 @@
 import tseslint from "typescript-eslint";
+import { stepInputRules } from "./eslint.stepInput.mjs";
 import { securityRules, WRITER_CAST } from "./eslint.security.mjs";
 
 /** The top of a module, or of a function that makes a step. */
@@ -47,6 +48,7 @@ export default tseslint.config(
   },
   { files: ["components/access/*.ts"], rules: { "no-restricted-syntax": "off" } },
   ...securityRules,
+  stepInputRules,
   {
     files: ["components/steps/**/*.ts"],
     rules: {

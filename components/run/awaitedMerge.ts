@@ -4,7 +4,7 @@ import { git as gitCommand, own, type Command } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
 import { Refused } from "./step";
 
-type ValuesPlace = Partial<Pick<MigrationConfig, "git" | "valuesFile">>;
+export type ValuesPlace = Partial<Pick<MigrationConfig, "git" | "valuesFile">>;
 
 interface Instruction {
   readonly text: string;

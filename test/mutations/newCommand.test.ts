@@ -74,10 +74,25 @@ describe("a file of the core", () => {
   });
 });
 
+describe("a step's input", () => {
+  it("cannot be passed where an undeclared field is optional", async () => {
+    const lines = [
+      'declare const ctx: import("../run/step").StepContext<"git">;',
+      "declare function read(from: { release: string; git?: object; strict?: boolean }): void;",
+      "declare function readIn(from: { input: { release: string; strict?: boolean } }): void;",
+      "read({ ...ctx.input, strict: true });",
+      "read(ctx.input);",
+      "read({ ...ctx.input });",
+      "readIn(ctx);",
+    ];
+    assert.deepEqual(await restrictedLines("steps/passed.ts", lines, "step-input"), lines.slice(4));
+  });
+});
+
 /** Lints the lines in place of an existing file, because the linter only has types for those. */
-async function restrictedLines(file: string, lines: readonly string[]) {
+async function restrictedLines(file: string, lines: readonly string[], rule = "no-restricted") {
   const eslint = new ESLint({ cwd: PROJECT_ROOT });
   const [result] = await eslint.lintText(lines.join("\n"), { filePath: `components/${file}` });
-  const restricted = result?.messages.filter(({ ruleId }) => ruleId?.includes("no-restricted"));
+  const restricted = result?.messages.filter(({ ruleId }) => ruleId?.includes(rule));
   return [...new Set(restricted?.map(({ line }) => lines[line - 1]))];
 }

@@ -27,7 +27,7 @@ export function sealInGit(ctx: StepContext<"git">, release: Release, wanted: Har
     const values = await appliedValues(ctx, release, plan);
     if (values === undefined || hardenedValues(values, wanted).length === 0) return;
     await askForMerge(
-      ctx,
+      { git: ctx.input.git },
       "harden",
       "No server is changed until the Git revision that is applied to the cluster has the new seal",
     );

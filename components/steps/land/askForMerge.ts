@@ -1,17 +1,16 @@
 import { findRemote } from "../../checkout/committedValues";
 import type { MergeRequest } from "../../cluster/stepFacts";
-import { AwaitedMerge } from "../../run/awaitedMerge";
-import type { StepContext } from "../../run/step";
+import { AwaitedMerge, type ValuesPlace } from "../../run/awaitedMerge";
 
 /**
  * Ends the step with the request to push and merge the Helm values of a stage.
  * @throws AwaitedMerge always
  */
 export async function askForMerge(
-  { input }: StepContext<"git">,
+  place: ValuesPlace,
   stage: MergeRequest["stage"],
   why: string,
 ): Promise<never> {
-  const remote = input.git && (await findRemote(input.git.checkout));
-  throw new AwaitedMerge(why, { stage, ...(remote !== undefined && { remote }) }, input);
+  const remote = place.git && (await findRemote(place.git.checkout));
+  throw new AwaitedMerge(why, { stage, ...(remote !== undefined && { remote }) }, place);
 }

@@ -71,7 +71,7 @@ export const resume: Step<"resume", typeof READS> = {
       // Git has different values, so print the values that the user has to commit.
       if (ctx.input.git === undefined && error instanceof Refused && error.hazard === "F69")
         await showValuesToKeep(ctx);
-      if (error instanceof NotMerged) await askForMerge(ctx, "land", error.why);
+      if (error instanceof NotMerged) await askForMerge(ctx.input, "land", error.why);
       throw error;
     }
   },
@@ -115,7 +115,7 @@ async function whyNotYet(
     if (error instanceof LandRefusal) throw new Refused(error.message, "F69", remedyOf(error));
     if (!(error instanceof NotMerged)) throw error;
     if (ctx.input.git === undefined) await showValuesToKeep(ctx);
-    return askForMerge(ctx, "land", error.why);
+    return askForMerge(ctx.input, "land", error.why);
   }
 }
 
