@@ -5,7 +5,6 @@ import { replacePrivateFile } from "../../local/privateFile";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { clean } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
-import { briefingRow } from "../../gate/approval/briefing";
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { takeInventory } from "../../openbao/inventory/inventory";
 import { storedInventoryKey, loadInventory } from "../../openbao/inventory/inventoryStore";
@@ -20,6 +19,7 @@ import type { Credential } from "../../openbao/keys/concealed";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { lastNamespaceUid } from "../askPulumi";
+import { briefingRow } from "../../gate/approval/briefingRow";
 
 /** The folder in the project that receives the snapshot and the names. Git ignores it. */
 const FOLDER = "discarded";

@@ -7,8 +7,8 @@ import { liveServerObjects } from "../../release/edits/liveObject";
 import { clean } from "../../text/text";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
-import { briefingRow } from "./briefing";
 import { activeService } from "../../chart/objects";
+import { briefingRow } from "./briefingRow";
 
 /** Returns further rows for the question before a cutover or a rollback. */
 export async function outageNeeds(

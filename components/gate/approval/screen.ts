@@ -1,6 +1,6 @@
 // Builds the text that the `stage` command shows in place of Pulumi's preview.
 import type { MigrationConfig } from "../../config/configSchema";
-import { briefingOf, readChanges, stopsServer, stopsServersForRollback } from "./briefing";
+import { briefingOf } from "./briefing";
 import type { Gate } from "../evaluate";
 import { warningsOf } from "../findingLines";
 import { outageNeeds } from "./outageNeeds";
@@ -11,6 +11,8 @@ import { COLUMNS } from "../../text/prose";
 import type { Screen } from "./boundPlan";
 import { digest } from "./previewedState";
 import { decisionsOf } from "./decisions";
+import { stopsServer, stopsServersForRollback } from "./dueStages";
+import { readChanges } from "./plannedChanges";
 
 const CHANGES_MS = 20_000;
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { briefingOf, configDiff, readChanges } from "../../../../components/gate/approval/briefing";
+import { briefingOf } from "../../../../components/gate/approval/briefing";
 import {
   configOf,
   raftFixture,
@@ -22,6 +22,7 @@ import {
 } from "../../../support/fixtures/movedStates";
 import { UNWATCHED, unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
 import { hooked } from "../checks/planted/raftHazards";
+import { configDiff, readChanges } from "../../../../components/gate/approval/plannedChanges";
 
 async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
   const config = configOf(values);

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { briefingOf, readChanges } from "../../../../components/gate/approval/briefing";
+import { briefingOf } from "../../../../components/gate/approval/briefing";
 import {
   differenceLines,
   differencesAhead,
@@ -16,6 +16,7 @@ import {
 } from "../../../support/fixtures/gateFixture";
 import { withJournal } from "../../../support/fixtures/movedStates";
 import { withSecondFile, withTransitMount } from "../checks/planted/clientHazards";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges";
 
 const flat = (text: string | readonly string[]) => [text].flat().join(" ").replace(/\s+/g, " ");
 

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readChanges } from "../../../../components/gate/approval/briefing";
 import { plannedServiceValues } from "../../../../components/gate/derived/servicePlan";
 import { SERVICE_VALUES } from "../../../../components/release/values/serviceValues";
 import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
@@ -17,6 +16,7 @@ import {
 } from "../../../support/fixtures/gateFixture";
 import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
 import { withJournal } from "../../../support/fixtures/movedStates";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges";
 
 const [MAIN, UI] = SERVICE_VALUES;
 const ON = { publishNotReadyAddresses: true };

@@ -1,0 +1,121 @@
+// Shows how a run will change the Helm values and the server config.
+import { structuredPatch } from "diff";
+import { at } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient";
+import { clean } from "../../text/text";
+import { reaches, type MigrationConfig } from "../../config/configSchema";
+import { cacheSetting } from "../../openbao/config/cacheSetting";
+import type { ServerConfig } from "../../openbao/config/configBlocks";
+import { standbyReadsSetting } from "../../openbao/config/standbyReads";
+import { containsCredential } from "../../openbao/config/targetValues";
+import { effectiveValues, wantsRaft } from "../../release/release";
+import { deliveryInfo } from "../../release/deliveryInfo";
+import { readRelease } from "../../release/releaseReader";
+import { raftLayer } from "../../release/values/raftLayer";
+import { raftTarget, sourceConfig } from "../../release/values/raftTarget";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { addedServiceValues } from "../../release/values/serviceValues";
+import { plannedServiceValues } from "../derived/servicePlan";
+import { storeFactsIn } from "./raftDifferences";
+import { OWNED_VALUES } from "../../chart/modes";
+import { VALUES } from "../../chart/values";
+import { dueStages } from "./dueStages";
+
+const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a standby can get old data.";
+const CACHE_REASON = "    disable_cache keeps transit from losing keys, at several times the CPU.";
+
+/**
+ * Returns the lines that show how the remaining stages of this run will change the Helm values and the server
+ * config.
+ */
+export async function readChanges(
+  kube: KubeReader,
+  state: ClusterState,
+  config: MigrationConfig,
+): Promise<string[]> {
+  const due = config.rollback ? [] : dueStages(state, config);
+  const services = serviceChanges(state, config);
+  if (!due.includes("cutover") && !due.includes("replicas") && services.length === 0) return [];
+  const release = await readRelease(kube, config);
+  const isFlipped = wantsRaft(release) || !due.includes("cutover");
+  const values = OWNED_VALUES.filter((path) => path.join(".") !== VALUES.raftConfig).flatMap((path) => {
+    const isCount = path.join(".") === VALUES.replicas;
+    const first = isFlipped ? undefined : (at(raftLayer(""), ...path) ?? 1);
+    const [from, to] = [
+      at(effectiveValues(release), ...path),
+      isCount && due.includes("replicas") ? config.replicas : first,
+    ];
+    if (to === undefined || to === from) return [];
+    // A user who applied the final count in stage cutover would start empty nodes.
+    const isStaged = deliveryInfo(config).userAppliesValues && first !== undefined && first !== to;
+    const before = isStaged ? `${JSON.stringify(first)} in stage cutover, then ` : "";
+    return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${before}${JSON.stringify(to)}`;
+  });
+  values.push(...services);
+  const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
+  if (isFlipped) return lines;
+  const [before, after] = await Promise.all([
+    sourceConfig(kube, config, release),
+    raftTarget(kube, config, release, storeFactsIn(state)),
+  ]);
+  const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
+  return [
+    ...lines,
+    `Changes to the server config (${VALUES.raftConfig}):`,
+    ...configDiff(before, after),
+    ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
+    ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
+  ];
+}
+
+/** These values are also added after stage replicas has passed, if something stood in their way until now. */
+function serviceChanges(state: ClusterState, config: MigrationConfig): string[] {
+  if (config.rollback || !reaches(config.stage, "replicas")) return [];
+  const added = addedServiceValues(valueOr(state.journal, []));
+  const lines = plannedServiceValues(state, config)
+    .filter((value) => !added.includes(value))
+    .map((value) => `  ${value}: true -> false in stage replicas`);
+  if (lines.length === 0) return [];
+  return [
+    ...lines,
+    "    Nobody can then unseal a server through a Service. If you depend on that,",
+    "    set the config key keepServices to true.",
+  ];
+}
+
+/**
+ * Returns a unified diff of two server configs. If either config contains a credential, values are hidden on
+ * all lines except those that cannot contain one.
+ */
+export function configDiff(before: ServerConfig, after: ServerConfig): string[] {
+  const text = (config: ServerConfig) =>
+    `${(typeof config === "string" ? config : JSON.stringify(config, undefined, 2)).trim()}\n`;
+  const shown =
+    containsCredential(before) || containsCredential(after) ? withoutValue : (line: string) => line;
+  const { hunks } = structuredPatch("", "", text(before), text(after), "", "", { context: 1 });
+  const diff = hunks.flatMap(({ lines }, index) => [
+    ...(index === 0 ? [] : ["    ..."]),
+    ...lines
+      .filter((line) => !EMPTY_LINE.test(line))
+      .map((line) => `  ${line[0]} ${clean(shown(line.slice(1)).replaceAll("\t", "  ").trimEnd(), 2000)}`),
+  ]);
+  return diff.join("\n").replace(ADDED_BLOCK, "$1 $2 }").split("\n").filter(Boolean);
+}
+
+/** A blank line, or an unchanged line that has only a closing brace or a comment. */
+const EMPTY_LINE = /^(?:.\s*| \s*(?:\},?|#.*))$/;
+/** An added block with a single attribute, which is shown on one line. */
+const ADDED_BLOCK = /^( {2}\+ +\w+ \{)\n {2}\+ +(\w+ = .*)\n {2}\+ +\}$/gm;
+
+const HARMLESS = [
+  /^[\s{}[\],]*$/,
+  /^\s*(?:\w+(?: "[\w-]+")?|"[\w-]+":) [{[]\s*\}?,?\s*$/,
+  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|disable_cache|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
+];
+
+function withoutValue(line: string): string {
+  if (HARMLESS.some((one) => one.test(line))) return line;
+  const [, indent = "", key] = /^(\s*)("?[a-z_]+"?(?: *=|:) )?/.exec(line) ?? [];
+  return `${indent}${key ?? ""}(hidden)`;
+}

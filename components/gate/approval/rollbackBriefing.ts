@@ -1,0 +1,88 @@
+// Describes what a rollback will do, how long its outage takes, and what is lost.
+import { lastDone } from "../../cluster/journal";
+import { type MigrationConfig } from "../../config/configSchema";
+import { distanceSeconds, expectedRollbackSeconds } from "../../run/expectedOutage";
+import { formatAge, rollbackState } from "../../run/rollbackState";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { isDataMigrated, server0 } from "../derived/progress";
+import { unsealMethodIn } from "../derived/seal";
+import { prose } from "../../text/prose";
+import { activePod } from "../read/server/readServers";
+import { startDelays } from "../derived/startDelays";
+import { briefingRow, type Briefing } from "./briefingRow";
+import { describeKeyHolderNeed, describeVolumeMove } from "./outageTexts";
+
+export function rollbackBriefing(state: ClusterState, config: MigrationConfig): Briefing {
+  const { fileDataAsOf } = rollbackState(valueOr(state.journal, []));
+  const first = `${config.release}-0`;
+  const unsealed = `until that server is unsealed${describeKeyHolderNeed(state, config, " by ")}`;
+  if (config.rollback === "one-node") {
+    const lines = [
+      ...prose(
+        `The rollback makes ${first} the leader, and then removes the other nodes from the cluster. OpenBao stays on Raft.`,
+      ),
+      ...briefingRow("Outage", "a moment, if the leader changes"),
+      ...briefingRow("Lost", "nothing"),
+    ];
+    return { lines, question: "Roll back to one node on" };
+  }
+  if (fileDataAsOf === undefined || server0(state)?.seal.storageType === "file") {
+    const lines = prose(
+      "The rollback undoes what the migration has changed so far. The server runs on file storage, and is not stopped.",
+    );
+    return { lines, question: "Roll back the migration of" };
+  }
+  if (config.rollback === true) {
+    const lines = [
+      ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
+      ...briefingRow("Outage", [unsealed, describeVolumeMove(state)].filter(Boolean).join("; ")),
+      ...briefingRow("LOST", `every write since ${formatAge(fileDataAsOf, new Date(state.takenAt))}`),
+      ...briefingRow(
+        "Not counted",
+        "changes that the API does not show are lost, too: rotated and changed passwords, leases, tokens, AppRole secret ids and issued certificates. What was revoked on Raft becomes valid again, and a database whose password was rotated on Raft will reject the old one",
+      ),
+    ];
+    return { lines, question: "DISCARD the writes on Raft of" };
+  }
+  const isServed = activePod(state.servers) !== undefined;
+  const tries = isServed && isDataMigrated(state);
+  const lines = [
+    ...prose(
+      `The rollback ${tries ? "is first tried on a copy, while OpenBao is still available. Then it stops all servers, copies" : "copies"} the data from Raft back to file storage, starts ${first} on that storage, and compares the content.`,
+    ),
+    ...briefingRow(
+      "Outage",
+      `${tries ? `${estimatedRollback(state)}from when the servers stop ` : ""}${unsealed}`,
+    ),
+    ...briefingRow("Not counted", describeVolumeMove(state)),
+    ...briefingRow(
+      "Key shares",
+      tries && unsealMethodIn(state, config) === "people"
+        ? "3 unseal rounds for the trial copy, 1 for the server"
+        : undefined,
+    ),
+    ...briefingRow("Issuer", describeIssuer(state)),
+    ...briefingRow("Lost", "nothing. Raft's files and the old file storage stay on the volume"),
+  ];
+  return { lines, question: "Roll back to file storage on" };
+}
+
+/** Returns the beginning of the sentence about the outage, or "" if nothing has been measured. */
+function estimatedRollback(state: ClusterState): string {
+  const journal = valueOr(state.journal, []);
+  const distance = distanceSeconds(state.roundTripMs, "run-job");
+  const seconds = expectedRollbackSeconds(journal, { ...startDelays(state), distance });
+  const isOwn = lastDone(journal, "rollback-trial")?.observed.extractMs !== undefined;
+  const basis = isOwn ? "by the rollback's last trial" : "if the store has not grown since the cutover";
+  return seconds === undefined ? "" : `about ${seconds} s ${basis}: `;
+}
+
+/** Says who writes the issuer of identity tokens after a rollback that keeps every write. */
+function describeIssuer({ affectedMounts }: ClusterState): string | undefined {
+  const affected = valueOr(affectedMounts, undefined);
+  if (affected?.["stored-issuer"] === undefined) return undefined;
+  return affected["forbidden-issuer"] === undefined
+    ? "the rollback writes the issuer of identity tokens again, directly after the unseal"
+    : "the program's token may not write the issuer of identity tokens. If it was changed on Raft, the run asks you to write it after the outage";
+}
