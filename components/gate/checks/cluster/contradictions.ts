@@ -1,45 +1,79 @@
-// Finds the config keys that contradict what the cutover has done.
+// The cutover builds the Raft server from three config keys that must not change until stage land. This file finds
+// those that now differ from what the cutover used, for example because a colleague continues with a new stack.
+// The config key `replicas` has a check of its own.
 import { lastDone } from "../../../cluster/journal";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { MIGRATION_METHODS } from "../../../config/migrationMethod";
+import type { Delivery } from "../../../config/deliveryConfig";
+import { MIGRATION_METHODS, type MethodName, type MigrationMethod } from "../../../config/migrationMethod";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { methodOfSteps, settingsOfPlan } from "../../derived/journalSettings";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 
 export interface Contradiction {
+  /** The config key. `carry` selects the migration method. */
   readonly key: "carry" | "delivery" | "performanceMultiplier";
   /** The value with which the cutover ran. */
   readonly recorded: string;
 }
 
+/** The settings with which the cutover ran. Each is undefined if it is not recorded for certain. */
+interface CutoverSettings {
+  readonly method: MethodName | undefined;
+  readonly delivery: Delivery | undefined;
+  readonly performanceMultiplier: number | undefined;
+}
+
 /**
  * Compares a config with the cutover's settings. A setting that is not recorded for certain is not compared,
- * because a wrong refusal could prolong an outage. A check of its own guards the config key `replicas`.
+ * because a wrong refusal could prolong an outage.
  */
 export function contradictions(state: ClusterState, config: MigrationConfig): Contradiction[] {
-  const entries = valueOr(state.journal, []);
+  const { method, delivery, performanceMultiplier } = cutoverSettings(state);
+  const usedMethod = method && MIGRATION_METHODS[method];
+  const found: Contradiction[] = [];
+  const compare = (key: Contradiction["key"], recorded: string | number | undefined): void => {
+    if (recorded !== undefined && recorded !== config[key]) found.push({ key, recorded: String(recorded) });
+  };
+  if (usedMethod !== undefined && cannotFollow(usedMethod, state.method)) compare("carry", method);
+  if (delivery !== undefined && !isTakenOver(delivery, state, config)) compare("delivery", delivery);
+  // Only a migration from file storage writes this key into the server config, and a rollback does not use it.
+  if (usedMethod?.fromFileStorage && !config.rollback)
+    compare("performanceMultiplier", performanceMultiplier);
+  return found;
+}
+
+/**
+ * Takes the settings from the ConfigMap in which each run stores them. Release 1.0.0 stored none, so after its
+ * cutover they come from the journal: from the steps that have run, and from the plan that the stage has recorded.
+ */
+function cutoverSettings(state: ClusterState): CutoverSettings {
+  const journal = valueOr(state.journal, []);
   const record = valueOr(state.settings, undefined);
   const stored = record?.coversCutover === true ? record.settings : undefined;
-  const planned = settingsOfPlan(lastDone(entries, "passed-cutover"));
+  const planned = settingsOfPlan(lastDone(journal, "passed-cutover"));
   const { delivery, performanceMultiplier } = stored ?? planned;
-  const method = stored?.carry ?? methodOfSteps(entries) ?? planned.method;
-  const recordedMethod = method && MIGRATION_METHODS[method];
-  const tools = valueOr(state.delivery, undefined);
-  // If another tool has taken the release over, the check delivery-fits asks for that tool.
-  const isReplaced = delivery && tools && deliveryOf({ delivery }).fits(tools, config, true).fits === false;
-  // The check carry-unchanged says which methods may follow one that starts with an empty store.
-  const isOtherMethod =
-    recordedMethod?.startsEmpty === false && recordedMethod.fromFileStorage !== state.method.fromFileStorage;
-  const fixed = [
-    ["carry", isOtherMethod ? method : undefined],
-    ["delivery", isReplaced === true ? undefined : delivery],
-    [
-      "performanceMultiplier",
-      recordedMethod?.fromFileStorage && !config.rollback ? performanceMultiplier : undefined,
-    ],
-  ] as const;
-  return fixed.flatMap(([key, value]) =>
-    value === undefined || value === config[key] ? [] : [{ key, recorded: String(value) }],
-  );
+  return {
+    method: stored?.carry ?? methodOfSteps(journal) ?? planned.method,
+    delivery,
+    performanceMultiplier,
+  };
+}
+
+/**
+ * Returns true if only one of the two methods copies the file storage. If the cutover began with an empty Raft store,
+ * the check carry-unchanged decides instead which methods may follow.
+ */
+function cannotFollow(used: MigrationMethod, configured: MigrationMethod): boolean {
+  return !used.startsEmpty && used.fromFileStorage !== configured.fromFileStorage;
+}
+
+/**
+ * Returns true if another tool now applies the chart. The check delivery-fits then asks for that tool in the config,
+ * so this check must not ask for the earlier one.
+ */
+function isTakenOver(delivery: Delivery, state: ClusterState, config: MigrationConfig): boolean {
+  const detected = valueOr(state.delivery, undefined);
+  const hasBegun = true;
+  return detected !== undefined && deliveryOf({ delivery }).fits(detected, config, hasBegun).fits === false;
 }
