@@ -18,10 +18,10 @@ import { waitForSealStatus } from "./serverWaits";
 import {
   sealTestServer,
   initEmptyServer,
-  planCopyPod,
+  planTestServerPod,
   runTestServer,
-  type Copy,
-  type RunningCopy,
+  type TestServerRun,
+  type RunningTestServer,
 } from "./testServer";
 import { keyPlace, addRightKey } from "../openbao/keys/keySource";
 import { findPod } from "./serverPods";
@@ -58,7 +58,7 @@ export async function runDrill<T>(
     ? { ...step, input: { ...step.input, unseal: "people" } }
     : step;
   const method = unsealMethodOf(ctx.input.unseal, await waitForSealStatus(ctx, leader));
-  const { source: serverConfig, trial, ...testPod } = await planCopyPod(ctx, method);
+  const { source: serverConfig, trial, ...testPod } = await planTestServerPod(ctx, method);
   const [emptyConfig, restoredConfig] = drillConfigs(serverConfig, testPod.port);
   // Stage backup has proved that a second pod can mount the volume of openbao-0. Those of the followers may
   // refuse one, as OpenEBS does by default.
@@ -75,7 +75,7 @@ export async function runDrill<T>(
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${testPod.port}` },
   });
-  const copy: Copy = { name: "drill", job, ...testPod, isDeletedEarly: true };
+  const copy: TestServerRun = { name: "drill", job, ...testPod, isDeletedEarly: true };
   const { found } = await runTestServer(ctx, copy, async (running) => {
     await restoreSnapshot(ctx, running, snapshotFile, includedMounts);
     await unsealRestoredServer(ctx, running, testPod.port);
@@ -94,7 +94,7 @@ export async function runDrill<T>(
 
 async function restoreSnapshot(
   ctx: StepContext,
-  running: RunningCopy,
+  running: RunningTestServer,
   snapshotFile: string,
   includedMounts: readonly string[],
 ): Promise<void> {
@@ -120,7 +120,7 @@ async function restoreSnapshot(
   );
 }
 
-function unsealRestoredServer(ctx: StepContext, { pod }: RunningCopy, port: number): Promise<void> {
+function unsealRestoredServer(ctx: StepContext, { pod }: RunningTestServer, port: number): Promise<void> {
   return unsealTestServer(ctx, pod, () => ctx.keys(), port).catch((error: unknown) => {
     if (!(error instanceof UnexpectedReply) || error.status !== 400) throw error;
     throw new Refused(

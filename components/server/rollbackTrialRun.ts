@@ -10,7 +10,13 @@ import { sealStatusIfUp } from "../openbao/openBaoStatus";
 import { pipeSnapshot } from "../openbao/snapshot/snapshotTransfer";
 import type { Facts, StepContext } from "../run/step";
 import { until } from "../run/until";
-import { initEmptyServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./testServer";
+import {
+  initEmptyServer,
+  planTestServerPod,
+  runTestServer,
+  type TestServerRun,
+  type RunningTestServer,
+} from "./testServer";
 import { createStartHandler } from "./trialRun";
 import { readUnsealMethod } from "./unseal/unseal";
 import { windowFor } from "../openbao/inventory/readWindow";
@@ -82,9 +88,9 @@ export async function runRollbackTrial(
 async function planCopy(
   ctx: StepContext<"trial">,
   { leader, node, quiet, size }: RollbackTrialOptions,
-): Promise<Copy> {
+): Promise<TestServerRun> {
   const { release } = ctx.input;
-  const { source, trial, ...pod } = await planCopyPod(ctx, await readUnsealMethod(ctx));
+  const { source, trial, ...pod } = await planTestServerPod(ctx, await readUnsealMethod(ctx));
   const server = {
     nodeId: `${release}-0`,
     address: `${release}-0.${headlessService(release)}:8201`,
@@ -118,7 +124,7 @@ async function planCopy(
 export async function streamSnapshotToCopy(
   ctx: StepContext,
   leader: OpenBao,
-  running: RunningCopy,
+  running: RunningTestServer,
 ): Promise<void> {
   const { bao } = running;
   const { copyTimeoutSeconds } = ctx.input;

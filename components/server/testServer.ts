@@ -37,7 +37,7 @@ const FACTS = "@facts ";
 const UNTOUCHED = "The real server was not touched, and no data was migrated";
 
 /** The settings for the pod that runs a test server on a copy of the data. */
-export interface CopyPod {
+export interface TestServerPod {
   /** The real server's config. */
   readonly source: ServerConfig;
   readonly trial: TrialPod;
@@ -51,7 +51,7 @@ export interface CopyPod {
 }
 
 /** Describes one run of a test server on a copy of the data. */
-export interface Copy extends Pick<CopyPod, "unsealMethod" | "port" | "containers"> {
+export interface TestServerRun extends Pick<TestServerPod, "unsealMethod" | "port" | "containers"> {
   /** The name of this test in messages. */
   readonly name: "trial" | "rollback trial" | "drill";
   readonly job: NodeJob;
@@ -63,7 +63,7 @@ export interface Copy extends Pick<CopyPod, "unsealMethod" | "port" | "container
 }
 
 /** A running test server on a copy of the data. */
-export interface RunningCopy {
+export interface RunningTestServer {
   readonly pod: string;
   readonly bao: OpenBao;
   /**
@@ -73,7 +73,10 @@ export interface RunningCopy {
   readonly waitForLogLine: (line: string, seconds: number) => Promise<unknown>;
 }
 
-export async function planCopyPod(ctx: StepContext<"trial">, unsealMethod: UnsealMethod): Promise<CopyPod> {
+export async function planTestServerPod(
+  ctx: StepContext<"trial">,
+  unsealMethod: UnsealMethod,
+): Promise<TestServerPod> {
   const [source, set, services] = await Promise.all([
     serverConfig(ctx),
     readStatefulSet(ctx),
@@ -101,7 +104,7 @@ export async function planCopyPod(ctx: StepContext<"trial">, unsealMethod: Unsea
  */
 export async function initEmptyServer(
   { input: { podTimeoutSeconds } }: StepContext,
-  { pod, bao, waitForLogLine }: RunningCopy,
+  { pod, bao, waitForLogLine }: RunningTestServer,
   start: number,
 ): Promise<Concealed> {
   const waitUntil = (what: string, condition: () => Promise<boolean>) =>
@@ -127,7 +130,7 @@ export async function initEmptyServer(
  */
 export async function sealTestServer(
   ctx: StepContext,
-  { bao, waitForLogLine }: RunningCopy,
+  { bao, waitForLogLine }: RunningTestServer,
   start: number,
 ): Promise<void> {
   const token = await ctx.token();
@@ -141,7 +144,7 @@ export async function sealTestServer(
     throw unexpected(bao, "the request to seal the test server", reply);
 }
 
-function splitContainers({ spec }: V1StatefulSet, trial: TrialPod): Copy["containers"] {
+function splitContainers({ spec }: V1StatefulSet, trial: TrialPod): TestServerRun["containers"] {
   const names = (found: ReturnType<typeof helperContainers>) =>
     [...found.inits, ...found.sidecars].map(({ name }) => name);
   const all = names(helperContainers(spec?.template.spec));
@@ -156,8 +159,8 @@ function splitContainers({ spec }: V1StatefulSet, trial: TrialPod): Copy["contai
  */
 export async function runTestServer<T>(
   ctx: StepContext<"trial">,
-  copy: Copy,
-  starts: (running: RunningCopy) => Promise<T>,
+  copy: TestServerRun,
+  starts: (running: RunningTestServer) => Promise<T>,
 ): Promise<{ readonly facts: JobResult["facts"]; readonly found: T }> {
   const { job, containers } = copy;
   if (containers.run.length + containers.leftOut.length > 0) ctx.log(describeContainers(copy));
@@ -167,7 +170,7 @@ export async function runTestServer<T>(
   const ended = runJob(ctx, job, (line) => void loggedLines.add(line));
   const over = new AbortController();
   const opened = waitForRunningCopy(ctx, copy, loggedLines, over.signal).then(starts);
-  let next: Copy;
+  let next: TestServerRun;
   try {
     const done = opened.then(
       (): JobResult | Promise<JobResult> =>
@@ -217,7 +220,7 @@ function loggedFacts(lines: ReadonlySet<string>): JobResult["facts"] {
   return line === undefined ? {} : (JSON.parse(line.slice(FACTS.length)) as JobResult["facts"]);
 }
 
-function describeContainers({ name, containers: { run, leftOut } }: Copy): string {
+function describeContainers({ name, containers: { run, leftOut } }: TestServerRun): string {
   return `Of the server's sidecars and init containers, the ${name} runs ${run.join(", ") || "none"}, and leaves out ${leftOut.join(", ") || "none"}`;
 }
 
@@ -228,9 +231,9 @@ function describeContainers({ name, containers: { run, leftOut } }: Copy): strin
  */
 async function withoutStuckInit(
   ctx: StepContext,
-  { job, containers, ...copy }: Copy,
+  { job, containers, ...copy }: TestServerRun,
   error: unknown,
-): Promise<Copy> {
+): Promise<TestServerRun> {
   // A refusal has another cause, for example that somebody has resumed the paused release.
   if (error instanceof Refused) throw error;
   const pod = await podOfJob(ctx, job.name).catch(() => undefined);
@@ -271,10 +274,10 @@ async function jobFailureOrThrow(error: unknown, ended: Promise<JobResult>): Pro
  */
 async function waitForRunningCopy(
   ctx: StepContext,
-  { name, job, port }: Copy,
+  { name, job, port }: TestServerRun,
   loggedLines: ReadonlySet<string>,
   over: AbortSignal,
-): Promise<RunningCopy> {
+): Promise<RunningTestServer> {
   const pod = await waitForTestServerPod(ctx, job.name);
   const waitForLogLine = (line: string, seconds: number) =>
     until(`the ${name}'s Job to log "${line}"`, seconds, () => {
@@ -286,7 +289,7 @@ async function waitForRunningCopy(
   return { pod, bao: ctx.bao(pod, port), waitForLogLine };
 }
 
-function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: Copy): void {
+function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: TestServerRun): void {
   const { start, said } = result.facts;
   if (SEAL_MISSING.test(String(said))) {
     throw new Refused(

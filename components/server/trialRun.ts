@@ -10,7 +10,13 @@ import type { Mount } from "../openbao/passiveEngines";
 import { largestFile, maxEntryBytes } from "../run/entrySize";
 import type { Facts, StepContext } from "../run/step";
 import { unsealTestServer } from "./testServerPod";
-import { sealTestServer, planCopyPod, runTestServer, type Copy, type RunningCopy } from "./testServer";
+import {
+  sealTestServer,
+  planTestServerPod,
+  runTestServer,
+  type TestServerRun,
+  type RunningTestServer,
+} from "./testServer";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
 import type { Credential } from "../openbao/keys/concealed";
@@ -106,7 +112,7 @@ function openAndRead<T>({ open, read }: Pick<TrialOptions<T>, "open" | "read">):
 }
 
 /** Waits for other work, and meanwhile polls the test server, because the Job stops a server that gets no requests. */
-async function keepingAlive<T>({ bao }: RunningCopy, work: Promise<T>): Promise<T> {
+async function keepingAlive<T>({ bao }: RunningTestServer, work: Promise<T>): Promise<T> {
   const timer = setInterval(() => void sealStatusIfUp(bao).catch(() => undefined), KEEP_ALIVE_MS);
   return work.finally(() => clearInterval(timer));
 }
@@ -114,11 +120,11 @@ async function keepingAlive<T>({ bao }: RunningCopy, work: Promise<T>): Promise<
 async function planCopy<T>(
   ctx: StepContext<"trial">,
   options: Omit<TrialOptions<T>, "needsControl">,
-): Promise<Copy> {
+): Promise<TestServerRun> {
   const { input } = ctx;
   const { release } = input;
   const [{ source, trial, ...pod }, entries, copied] = await Promise.all([
-    readUnsealMethod(ctx).then((method) => planCopyPod(ctx, method)),
+    readUnsealMethod(ctx).then((method) => planTestServerPod(ctx, method)),
     ctx.journal.entries(),
     ctx.journal.done("file-copy"),
   ]);
@@ -173,8 +179,8 @@ type StartHandler = <R>(start: number, work: Read<R>) => Promise<R>;
  */
 export async function createStartHandler(
   ctx: StepContext,
-  { port }: Copy,
-  running: RunningCopy,
+  { port }: TestServerRun,
+  running: RunningTestServer,
   key: () => Promise<UnsealKey>,
 ): Promise<StartHandler> {
   const { pod, bao, waitForLogLine } = running;

@@ -10,7 +10,7 @@ import { blankConfig, trialConfig } from "../../components/openbao/config/loopba
 import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient";
 import { health, sealStatusIfUp, unseal } from "../../components/openbao/openBaoStatus";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
-import type { RunningCopy } from "../../components/server/testServer";
+import type { RunningTestServer } from "../../components/server/testServer";
 
 const SOURCE =
   'listener "tcp" {\n  address = "[::]:8200"\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n';
@@ -32,7 +32,7 @@ export interface TrialOptions {
   /** Variables of the pod. */
   readonly env?: Readonly<Record<string, string>>;
   /** Runs trialBack.sh in its place, on a Raft store; this fills its empty server. @default trial.sh */
-  readonly back?: (running: RunningCopy) => Promise<void>;
+  readonly back?: (running: RunningTestServer) => Promise<void>;
 }
 
 export interface TrialEnd {

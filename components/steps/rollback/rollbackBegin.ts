@@ -44,8 +44,8 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
     const { method, rollbackMode } = ctx.input;
     const source = method.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
-    const otherPath = rollbackMode === "one-node" ? undefined : methodRefusal(method, state, source);
-    if (otherPath !== undefined) return { state: "refuse", hazard: "F80", why: otherPath };
+    const otherMethod = rollbackMode === "one-node" ? undefined : methodRefusal(method, state, source);
+    if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
     const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     // A release that selects Raft and lacks the annotation with which this program marks it as suspended was

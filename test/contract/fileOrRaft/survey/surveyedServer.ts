@@ -5,7 +5,7 @@ import { conceal } from "../../../../components/openbao/keys/concealed";
 import { joinMountTables, repairMountTables } from "../../../../components/openbao/mountTables";
 import { unseal } from "../../../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../../../components/openbao/passiveEngines";
-import type { RunningCopy } from "../../../../components/server/testServer";
+import type { RunningTestServer } from "../../../../components/server/testServer";
 import { streamSnapshotToCopy } from "../../../../components/server/rollbackTrialRun";
 import { freePort } from "../../../../rehearsal/tools/freePort";
 import { StepFixture } from "../../../support/fixtures/stepContext";
@@ -71,7 +71,7 @@ export class SurveyedServer extends RealBao {
     const options = await this.trialOptions(this.folder);
     const token = () => Promise.resolve(conceal(this.keys.token));
     const ctx = new StepFixture("rollback-trial").with({ podTimeoutSeconds: 60, copyTimeoutSeconds: 60 });
-    const back = (running: RunningCopy) => streamSnapshotToCopy({ ...ctx, token }, this.bao, running);
+    const back = (running: RunningTestServer) => streamSnapshotToCopy({ ...ctx, token }, this.bao, running);
     const { code, lines } = await runTrial(
       { ...options, back, env: { COPY_OF: "snapshot" } },
       (start, copy) => (start === 1 ? joinMountTables(copy, this.keys.token) : Promise.resolve()),
