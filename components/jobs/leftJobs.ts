@@ -10,6 +10,7 @@ import { LeaseHeld } from "../cluster/lease";
 import { kubectl } from "../config/commands";
 import { phaseOf } from "../run/phase";
 import type { StepContext } from "../run/step";
+import { removeIfFinished } from "./finishedJobs";
 import { keepFailedJobLog, readJobLog } from "./jobLog";
 import { hasCondition, hasEnded, isOwnJob } from "./nodeJob";
 
@@ -49,6 +50,7 @@ async function removeAll(ctx: StepContext, isRunOver: boolean): Promise<void> {
     if (!isUsers && hasCondition(job, "Failed") && !ctx.startedJobs.has(uid))
       await keepFailedJobLog(ctx, job);
     try {
+      if (await removeIfFinished(ctx, ctx.kube, name)) return;
       await removeIfExists(ctx.kube, `${jobs}/${name}`, { propagationPolicy: "Foreground" });
     } catch (error) {
       if (error instanceof LeaseHeld) return;

@@ -7,7 +7,11 @@
 clean_up_with() {
   clean_up=$1
   # shellcheck disable=SC2317 # finish calls this function, before the program learns the result.
-  before_finish() { "$clean_up" || true; }
+  before_finish() {
+    "$clean_up" || true
+    # The next Job may start as soon as the result is known, so the clean-up must not run again after that.
+    trap - EXIT
+  }
   trap before_finish EXIT
   trap 'stop_child; exit "$EXIT_TERMINATED"' TERM INT HUP
 }

@@ -24,6 +24,7 @@ import {
   showProgress,
 } from "./jobResult";
 import { fileAnnotations, filesVolume, readJobScripts } from "./jobFiles";
+import { recordFinished, removeIfFinished } from "./finishedJobs";
 import { keepFailedJobLog } from "./jobLog";
 import { CONTAINER_SECURITY, podSecurity, withImageUser } from "./podSecurity";
 import { logProgress, Refused, type StepContext } from "../run/step";
@@ -254,6 +255,7 @@ export async function runJob(
     // A sidecar would keep running and keep the volume attached, so the server could not start on another
     // node.
     if (await hasSidecar(ctx, started)) await removeOwnJob(ctx, job.name);
+    else recordFinished(ctx, started);
     return result;
   } catch (error) {
     // A pending pod must not start later, when nobody watches it. runTestServer removes its Job itself, after
@@ -304,6 +306,7 @@ export function isOwnJob({ metadata }: KubeObject): boolean {
 export async function startJob(ctx: StepContext, job: NodeJob): Promise<KubeObject> {
   const { kube, input } = ctx;
   const jobs = `/apis/batch/v1/namespaces/${input.namespace}/jobs`;
+  await removeIfFinished(ctx, kube, job.name);
   const pendingSet = kube.get<V1StatefulSet>(`${statefulSetsPath(input.namespace)}/${input.release}`);
   const [statefulSet, settings, server, earlier, earlierPods] = await Promise.all([
     pendingSet,
@@ -354,7 +357,8 @@ async function createFilesSecret(
  * run's (hazard F9)
  */
 export async function removeOwnJob(ctx: StepContext, name: string): Promise<void> {
-  await removeJob(evenIfResumed(ctx), ctx.input.namespace, name);
+  const kube = evenIfResumed(ctx);
+  if (!(await removeIfFinished(ctx, kube, name))) await removeJob(kube, ctx.input.namespace, name);
 }
 
 /**

@@ -7,7 +7,7 @@ import { nameOf } from "../../../components/cluster/fields";
 import { LeaseHeld } from "../../../components/cluster/lease";
 import { throwUnlessSucceeded } from "../../../components/jobs/jobResult";
 import { removeLeftJobs } from "../../../components/jobs/leftJobs";
-import { runJob } from "../../../components/jobs/nodeJob";
+import { runJob, startJob } from "../../../components/jobs/nodeJob";
 import { guardJob } from "../../../components/jobs/stepJobs";
 import type { Step } from "../../../components/run/step";
 import { runWithNext } from "../../../components/steps/runStep";
@@ -46,6 +46,27 @@ describe("the Jobs at the end of a step", () => {
     jobsEnd(fixture, 0, {});
     await run();
     assert.deepEqual([await left(), fixture.said, fixture.kube.writes.at(-1)?.verb], [[], [], "remove"]);
+  });
+
+  it("lose their pod at once if this step has the script's result, and all others keep their grace period", async () => {
+    putJob("abandoned");
+    jobsEnd(fixture, 0, {});
+    await run();
+    const removals = fixture.kube.writes.filter(({ verb }) => verb === "remove");
+    assert.deepEqual(Object.fromEntries(removals.map(({ path, body }) => [path, body])), {
+      [`${JOBS}/openbao-raft-guard`]: { propagationPolicy: "Background" },
+      [`${PODS}/openbao-raft-guard-x`]: { gracePeriodSeconds: 0 },
+      [`${JOBS}/abandoned`]: { propagationPolicy: "Foreground" },
+    });
+  });
+
+  it("keep their grace period if a later Job of the same name has no result yet", async () => {
+    const job = guardJob(fixture.context.input, "none");
+    jobsEnd(fixture, 0, {});
+    await runJob(fixture.context, job);
+    await startJob(fixture.context, job);
+    await removeLeftJobs(fixture.context, false);
+    assert.deepEqual(fixture.kube.writes.at(-1)?.body, { propagationPolicy: "Foreground" });
   });
 
   for (const [exitCode, facts] of [
