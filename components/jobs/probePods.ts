@@ -69,6 +69,8 @@ const NETWORK_SECONDS = 20;
  * answered. Exit codes 0 and 2 mean that an OpenBao server answered. The Kubernetes API server does not have
  * that path, so any HTTP status code in bao's error counts as its answer. No token is sent. If no server can be
  * reached by its name, the API server's name tests DNS. BusyBox's tr may lack character classes, so it gets a range.
+ * A closed canary port usually drops the packets, so each takes the whole timeout. Three are tried at once, which fits
+ * into a probe's memory limit, because each `bao status` has about 13 MiB of its own.
  */
 const CLIENT_SCRIPT = `
 end=$(($(date +%s) + PROBE_SECONDS))
@@ -87,9 +89,13 @@ is_closed() (
   export BAO_CLIENT_TIMEOUT=2s BAO_MAX_RETRIES=0
   ! answers "$@"
 )
+running=0
 for address in $PROBE_CANARIES; do
-  if in_time is_closed -address="http://$address"; then echo "enforced $address"; fi
+  if in_time is_closed -address="http://$address"; then echo "enforced $address"; fi &
+  running=$(((running + 1) % 3))
+  [ "$running" -ne 0 ] || wait
 done
+wait
 end=$(($(date +%s) + PROBE_SECONDS))
 for address in $PROBE_TARGETS; do
   if in_time answers -address="http://$address"; then echo "open $address"; else echo "blocked $address"; fi
