@@ -32,6 +32,8 @@ const SERVER_ENDED = 28;
 const SEAL_OUT_OF_REACH = 27;
 /** How long to wait for the Job to report why its test server stopped responding. */
 const LAST_LINE_MS = 15_000;
+/** The Job's log is followed in this process, so looking for a line sends no request. */
+const LOG_POLL_MS = 50;
 
 const FACTS = "@facts ";
 const UNTOUCHED = "The real server was not touched, and no data was migrated";
@@ -279,13 +281,14 @@ async function waitForRunningCopy(
   over: AbortSignal,
 ): Promise<RunningTestServer> {
   const pod = await waitForTestServerPod(ctx, job.name);
+  const findLine = (line: string) => {
+    over.throwIfAborted();
+    return Promise.resolve(
+      loggedLines.has(line) ? { value: true } : { seen: [...loggedLines].at(-1) ?? "nothing" },
+    );
+  };
   const waitForLogLine = (line: string, seconds: number) =>
-    until(`the ${name}'s Job to log "${line}"`, seconds, () => {
-      over.throwIfAborted();
-      return Promise.resolve(
-        loggedLines.has(line) ? { value: true } : { seen: [...loggedLines].at(-1) ?? "nothing" },
-      );
-    });
+    until(`the ${name}'s Job to log "${line}"`, seconds, () => findLine(line), LOG_POLL_MS);
   return { pod, bao: ctx.bao(pod, port), waitForLogLine };
 }
 
