@@ -89,7 +89,8 @@ for (const [tree, layers] of Object.entries(LAYERS)) {
     const levelOf = (file: string) => layers.findIndex((parts) => parts.includes(partOf(file)));
 
     it("has the listed folders and files, and nothing beside them", () => {
-      assert.deepEqual(readdirSync(join(PROJECT_ROOT, tree)).sort(), layers.flat().sort());
+      const code = readdirSync(join(PROJECT_ROOT, tree)).filter((name) => name !== "README.md");
+      assert.deepEqual(code.sort(), layers.flat().sort());
     });
 
     it("imports only what is there, and only down the list", () => {

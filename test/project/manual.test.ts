@@ -12,6 +12,13 @@ describe("the manual", () => {
     assert.deepEqual(deadLinks(PROJECT_ROOT), []);
   });
 
+  it("names files in its tour of the code only as links, so that the test above notices one that is gone", () => {
+    const tour = readFileSync(join(PROJECT_ROOT, "components/README.md"), "utf8");
+    const named = [...tour.matchAll(/`([\w/]+(?:\.\w+|\/))`(?:\]\(([^)#]+))?/g)];
+    assert.ok(named.length >= 15);
+    for (const [, name = "", link] of named) assert.ok(link?.endsWith(name.replace(/\/$/, "")), name);
+  });
+
   for (const [limit, ...pages] of [
     [800, "docs/emergency.md"],
     [3500, "README.md", "docs/migrating.md"],
