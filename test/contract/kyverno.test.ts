@@ -7,6 +7,7 @@ import { at, listAt, nameOf } from "../../components/cluster/fields";
 import { KubeError } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { resourceOf } from "../../components/cluster/paths";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { partsOf, type Remedy } from "../../components/config/remedy";
 import { resolveRemedy } from "../../components/gate/checks/check";
 import { fieldChecks } from "../../components/gate/deliveries/flux/fieldChecks";
@@ -19,6 +20,8 @@ import { applyPolicies, objectsIn, policiesOf } from "./kyverno/kyvernoCli";
 import { ownWorkloads, serverPods, serverSet } from "./kyverno/ourPods";
 
 /* Our pods, our edit of the replica floor and our remedy for a blocked pause, with the real Kyverno CLI on files. */
+
+const EXAMPLE = join(PROJECT_ROOT, "examples/platform/manifests");
 
 const title = (object: KubeObject): string => `${object.kind} ${nameOf(object)}`;
 
@@ -94,14 +97,16 @@ describeWith("kyverno", "Kyverno contract", () => {
   describe("the remedy for a blocked pause (F54)", () => {
     const check = fieldChecks.find(({ id }) => id === "pause-admitted")!;
     const release = platformObjects().find(({ kind }) => kind === "HelmRelease")!;
+    const policies = policiesOf(join(EXAMPLE, "kyverno-policies.yaml"));
     const paused = { ...release, spec: { ...(at(release, "spec") as object), ...PAUSED_SPEC } };
+    const other = { ...paused, metadata: { namespace: "openbao", name: "other" } };
 
     /** Runs the check on a cluster in memory, whose dry run of the pause is answered by Kyverno. */
-    async function judged(policies: readonly KubeObject[]) {
+    async function judged(policies: readonly KubeObject[], exceptions: readonly KubeObject[] = []) {
       const { kube, access } = standaloneFixture();
       for (const one of policies)
         kube.put(`/apis/${one.apiVersion}/${resourceOf(one.kind!)}/${nameOf(one)}`, { ...one });
-      const { objections, stored } = applyPolicies(policies, [paused]);
+      const { objections, stored } = applyPolicies(policies, [paused], exceptions);
       const denial = objections.find(({ policy }) => policy !== "report-suspended");
       kube.answer("mergePatch", RELEASE, () => {
         if (denial !== undefined) throw new KubeError(`${denial.policy}: ${denial.message}`, 400, "");
@@ -134,13 +139,11 @@ describeWith("kyverno", "Kyverno contract", () => {
     }
 
     it("gets past a policy that resets the retries, and past the one behind it that requires them", async () => {
-      const policies = policiesOf("flux.yaml");
       const first = await judged(policies);
       assert.match(first.found, /remediation of the HelmRelease stays \{"retries":5/);
       assert.doesNotMatch(JSON.stringify(first.remedy), /has-timeout|report-suspended/);
       const exempting = followed(first.remedy, policies);
       assert.equal((await judged(exempting)).verdict, "pass");
-      const other = { ...paused, metadata: { namespace: "openbao", name: "other" } };
       assert.ok(
         applyPolicies(exempting, [other]).objections.some(({ policy }) => policy === "reliable-releases"),
       );
@@ -148,6 +151,13 @@ describeWith("kyverno", "Kyverno contract", () => {
       const halfway = await judged([exempting[0]!, ...policies.slice(1)]);
       assert.match(halfway.found, /reliable-releases: .*must retry/);
       assert.doesNotMatch(JSON.stringify(halfway.remedy), /default-retries/);
+    });
+
+    it("is not needed with the example's PolicyException, which exempts no other HelmRelease", async () => {
+      const exceptions = policiesOf(join(EXAMPLE, "kyverno-exception.yaml"));
+      assert.equal((await judged(policies, exceptions)).verdict, "pass");
+      const { objections } = applyPolicies(policies, [other], exceptions);
+      assert.ok(objections.some(({ policy }) => policy === "reliable-releases"));
     });
   });
 });

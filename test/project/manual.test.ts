@@ -36,7 +36,8 @@ describe("the manual", () => {
 
   it("would be told of a missing page, and of a missing anchor", () => {
     const root = tempFolder("links");
-    for (const folder of ["components", "docs", "package", "rehearsal"]) mkdirSync(join(root, folder));
+    for (const folder of ["components", "docs", "examples", "package", "rehearsal"])
+      mkdirSync(join(root, folder));
     writeFileSync(join(root, "docs/a.md"), "# `One` node\n```\n# two\n```\n[](#one-node) [](#two) [](b.md)");
     writeFileSync(join(root, "components/x.ts"), "see docs/a.md#one-node, or docs/a.md#three.");
     assert.deepEqual(deadLinks(root).sort(), [

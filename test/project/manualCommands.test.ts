@@ -150,7 +150,7 @@ function findProblems(commands: readonly PrintedCommand[]): string[] {
 }
 
 describe("the commands that the manual prints", () => {
-  const pages = [".", "docs", "docs/adr"]
+  const pages = [".", "docs", "docs/adr", "examples/platform", "examples/own-program"]
     .flatMap((folder) => readdirSync(join(PROJECT_ROOT, folder)).map((file) => join(folder, file)))
     .filter((file) => file.endsWith(".md"));
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** What users get: the pages, and the sources whose messages name pages. */
-const PARTS = /^(?:(?:components|docs|package|rehearsal)\/.*|[^/]+)\.(?:md|ts|cjs|mjs|sh|yaml|hcl)$/;
+const PARTS = /^(?:(?:components|docs|examples|package|rehearsal)\/.*|[^/]+)\.(?:md|ts|cjs|mjs|sh|yaml|hcl)$/;
 const FENCED = /^ *```[\s\S]*?^ *```$/gm;
 
 /** Each page or anchor that a file below `root` names and that is not there, as "FILE: TARGET". */
@@ -22,7 +22,10 @@ export function deadLinks(root: string): string[] {
 function filesOf(root: string): string[] {
   const below = (folder: string) =>
     readdirSync(join(root, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name));
-  const files = [...readdirSync(root), ...["components", "docs", "package", "rehearsal"].flatMap(below)];
+  const files = [
+    ...readdirSync(root),
+    ...["components", "docs", "examples", "package", "rehearsal"].flatMap(below),
+  ];
   return files.filter((file) => PARTS.test(file));
 }
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { listAt, nameOf, textAt } from "../../../components/cluster/fields";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
@@ -13,9 +13,9 @@ export function objectsIn(text: string): KubeObject[] {
   return parseAllDocuments(text).flatMap((document) => (document.toJS() as KubeObject | null) ?? []);
 }
 
-/** Returns the policies of a file in this folder. */
+/** Returns the policies of a file, whose path may be relative to this folder. */
 export function policiesOf(file: string): KubeObject[] {
-  return objectsIn(readFileSync(join(__dirname, file), "utf8"));
+  return objectsIn(readFileSync(resolve(__dirname, file), "utf8"));
 }
 
 /** What one rule has made of one object. */
@@ -28,7 +28,11 @@ export interface RuleResult {
 }
 
 /** Applies the mutating rules and then the validating ones, as Kyverno's webhooks do. */
-export function applyPolicies(policies: readonly object[], objects: readonly object[]) {
+export function applyPolicies(
+  policies: readonly object[],
+  objects: readonly object[],
+  exceptions: readonly object[] = [],
+) {
   const folder = tempFolder("kyverno");
   const write = (file: string, documents: readonly object[]): void =>
     writeFileSync(join(folder, file), documents.map((one) => `---\n${JSON.stringify(one)}\n`).join(""));
@@ -36,6 +40,10 @@ export function applyPolicies(policies: readonly object[], objects: readonly obj
   write("objects.yaml", objects);
   mkdirSync(join(folder, "mutated"));
   const flags = ["--resource=objects.yaml", "--output=mutated", "--policy-report", "--output-format=json"];
+  if (exceptions.length > 0) {
+    write("exceptions.yaml", exceptions);
+    flags.push("--exception=exceptions.yaml");
+  }
   // Without a kubeconfig in its environment, the CLI cannot find a cluster.
   const { status, stdout, stderr } = spawnSync(toolPath("kyverno"), ["apply", "policies.yaml", ...flags], {
     cwd: folder,

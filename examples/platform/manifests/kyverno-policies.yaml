@@ -1,3 +1,4 @@
+# Do not apply this file. It shows the policies that kyverno-exception.yaml refers to, in place of your own.
 # The first policy turns Flux's remediation on at every write, and so hides the second, which requires it.
 apiVersion: kyverno.io/v1
 kind: ClusterPolicy
