@@ -6,7 +6,7 @@ export interface MigrationOutputs {
   readonly stage?: string;
   /**
    * The cluster and namespace that this stack belongs to. If this output is exported, later runs refuse any
-   * other namespace.
+   * other namespace. In the update of a rollback it is an Output, so use it only as an input or an export.
    */
   readonly target?: { readonly context: string; readonly namespace: string; readonly namespaceUid: string };
   /** The record that this stack passed its stages. Another stack can use it as evidence of a rehearsal. */
