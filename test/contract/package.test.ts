@@ -182,6 +182,14 @@ describe("the package, away from its checkout", () => {
     outside.previewStops(own);
   });
 
+  it("has the platform example, whose preview gives the gate's report", () => {
+    const project = join(user, "example");
+    cpSync(join(installed, "examples/platform"), project, { recursive: true });
+    // The project that init has made has the same name, and would share its stack with the example.
+    outside.must(user, "pulumi", "stack", "rm", "prod", "--yes", "--preserve-config");
+    outside.previewStops(project);
+  });
+
   it("has written no code into a cache", () => {
     assert.equal(existsSync(join(user, "node_modules/.cache")), false);
   });
