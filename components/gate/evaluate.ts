@@ -94,8 +94,9 @@ function judgeAll(
   observed: Stage | "none",
   furthest: Stage,
 ): readonly Row[] {
+  const upToGoal = { ...config, stage: furthest };
   const judged = checks
-    .map((check) => judgeOne(check, state, { ...config, stage: furthest }, observed))
+    .map((check) => judgeOne(check, state, upToGoal, observed))
     .sort((a, b) => stageOrder(a.check) - stageOrder(b.check) || (a.check.id < b.check.id ? -1 : 1));
   return judged.map((row) => {
     const { unread, found, remedy } = row.judgement;

@@ -49,5 +49,14 @@ interface Scripts {
  */
 export function readJobScripts({ script, sourcedScripts = [], files }: Scripts): Record<string, string> {
   const own = [script, ...sourcedScripts, ...SHARED].filter((name) => files?.[name] === undefined);
-  return Object.fromEntries(own.map((name) => [name, readFileSync(join(SCRIPTS, name), "utf8")]));
+  return Object.fromEntries(own.map((name) => [name, scriptText(name)]));
+}
+
+/** The gate builds every Job for its dry runs, and the Jobs share most of their scripts. */
+const scriptTexts = new Map<string, string>();
+
+function scriptText(name: string): string {
+  const text = scriptTexts.get(name) ?? readFileSync(join(SCRIPTS, name), "utf8");
+  scriptTexts.set(name, text);
+  return text;
 }

@@ -19,8 +19,13 @@ export function server0(state: Pick<ClusterState, "servers">): NodeStatus | unde
 type PhaseSources = Pick<ClusterState, "journal" | "method" | "statefulSet" | "pods" | "servers"> &
   Partial<Pick<ClusterState, "release" | "token" | "replicas">>;
 
+/** Most checks ask for the phase, which takes many passes over the journal. A frozen state keeps its phase. */
+const phases = new WeakMap<PhaseSources, Phase>();
+
 export function phaseIn(state: PhaseSources): Phase {
-  return phaseOf(valueOr(state.journal, []), {
+  const known = phases.get(state);
+  if (known !== undefined) return known;
+  const phase = phaseOf(valueOr(state.journal, []), {
     method: state.method,
     replicas: state.replicas,
     firstPod: pod0(state),
@@ -28,6 +33,8 @@ export function phaseIn(state: PhaseSources): Phase {
     isPaused: state.release && valueOr(state.release, undefined)?.pausedByUs,
     hasAllVoters: hasAllVoters(state),
   });
+  if (Object.isFrozen(state)) phases.set(state, phase);
+  return phase;
 }
 
 export function pod0({ pods }: Pick<ClusterState, "pods">): PodView | undefined {

@@ -35,7 +35,8 @@ function yamlLines(map: object): string[] {
  * contain a credential or a template.
  */
 export function keepRest(...names: readonly string[]): string {
-  return `Helm replaces a list or a text as a whole, so keep everything else in ${new Intl.ListFormat("en-GB").format(names)}. If you have set nothing there, start from the chart's default.`;
+  const list = names.length < 2 ? names.join() : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+  return `Helm replaces a list or a text as a whole, so keep everything else in ${list}. If you have set nothing there, start from the chart's default.`;
 }
 
 /** Returns the whole security context of the StatefulSet as Helm values, with these fields added to the pod's. */
