@@ -5,7 +5,7 @@ import { runGate } from "../../../components/gate/gate";
 import { evaluate } from "../../../components/gate/evaluate";
 import { formatReport, reportJson } from "../../../components/gate/report";
 import type { OpenBaoReply } from "../../../components/openbao/openBaoClient";
-import { propertyRuns } from "../../support/propertyRuns";
+import { itInShares, propertyRuns } from "../../support/propertyRuns";
 import { hostileValue, HOSTILE_TEXTS, mutated } from "../../support/fixtures/hostileValues";
 import {
   configOf,
@@ -18,12 +18,6 @@ import {
 
 const REPORT_BOUND = 200_000;
 
-/**
- * The cases are seeded, so each property does a fixed amount of work. The largest need about ten seconds of a core, and a
- * minute when they share two slow cores with the other workers and the linter. This limit is there to end a test that hangs.
- */
-const HANG_LIMIT_MS = 300_000;
-
 /** Nothing in it can move a terminal's cursor, forge a line or hold a secret. */
 function assertInert(text: string): void {
   assert.ok(text.length < REPORT_BOUND, `${text.length} characters`);
@@ -35,46 +29,50 @@ function assertInert(text: string): void {
 }
 
 describe("gate with hostile answers", () => {
-  it("gives a verdict on any answer of the API server and of OpenBao, bounded and inert (F63)", async () => {
-    // One run asks for some 40 answers, so these are more than 10,000 of them.
-    await fc.assert(
-      fc.asyncProperty(
-        fc.boolean(),
-        fc.array(hostileValue, { minLength: 1, maxLength: 8 }),
-        fc.integer({ min: 2, max: 60 }),
-        async (moved, values, every) => {
-          const fixture = moved ? raftFixture() : standaloneFixture();
-          let turn = 0;
-          const next = () => {
-            turn++;
-            return turn % every === 0 ? { value: values[(turn / every) % values.length] } : undefined;
-          };
-          const { access, kube } = fixture;
-          const real = kube.get.bind(kube);
-          kube.get = async (path, query) => {
-            const answer = await real(path, query);
-            return (path === SECRET ? answer : mutated(answer, next)) as never;
-          };
-          const openBao: typeof fixture.bao = (pod) => {
-            const bao = fixture.bao(pod);
-            const ask = bao.request.bind(bao);
-            bao.request = async (...call) => mutated(await ask(...call), next) as OpenBaoReply;
-            return bao;
-          };
-          const config = configOf();
-          const gate = await runGate(
-            { ok: true, config },
-            { ...access, openBao, provenServer: async (pod) => openBao(pod) },
-          );
-          assertInert(formatReport(gate.report));
-          JSON.parse(reportJson(gate.report));
-        },
-      ),
-      propertyRuns(300),
-    );
-  }).timeout(HANG_LIMIT_MS);
+  itInShares(
+    "gives a verdict on any answer of the API server and of OpenBao, bounded and inert (F63)",
+    300,
+    async (runs) => {
+      // One run asks for some 40 answers, so these are more than 10,000 of them.
+      await fc.assert(
+        fc.asyncProperty(
+          fc.boolean(),
+          fc.array(hostileValue, { minLength: 1, maxLength: 8 }),
+          fc.integer({ min: 2, max: 60 }),
+          async (moved, values, every) => {
+            const fixture = moved ? raftFixture() : standaloneFixture();
+            let turn = 0;
+            const next = () => {
+              turn++;
+              return turn % every === 0 ? { value: values[(turn / every) % values.length] } : undefined;
+            };
+            const { access, kube } = fixture;
+            const real = kube.get.bind(kube);
+            kube.get = async (path, query) => {
+              const answer = await real(path, query);
+              return (path === SECRET ? answer : mutated(answer, next)) as never;
+            };
+            const openBao: typeof fixture.bao = (pod) => {
+              const bao = fixture.bao(pod);
+              const ask = bao.request.bind(bao);
+              bao.request = async (...call) => mutated(await ask(...call), next) as OpenBaoReply;
+              return bao;
+            };
+            const config = configOf();
+            const gate = await runGate(
+              { ok: true, config },
+              { ...access, openBao, provenServer: async (pod) => openBao(pod) },
+            );
+            assertInert(formatReport(gate.report));
+            JSON.parse(reportJson(gate.report));
+          },
+        ),
+        runs,
+      );
+    },
+  );
 
-  it("never repeats what the key Secret holds, whatever it is (F25)", async () => {
+  itInShares("never repeats what the key Secret holds, whatever it is (F25)", 100, async (runs) => {
     const stored = fc.oneof(
       fc.string({ minLength: 12, maxLength: 80 }),
       fc.base64String({ minLength: 16, maxLength: 64 }),
@@ -94,9 +92,9 @@ describe("gate with hostile answers", () => {
           assert.ok(!text.includes(plain) && !text.includes(encode(secret)), "a stored value was shown");
         }
       }),
-      propertyRuns(100),
+      runs,
     );
-  }).timeout(HANG_LIMIT_MS);
+  });
 });
 
 describe("config with hostile values", () => {
@@ -113,7 +111,7 @@ describe("config with hostile values", () => {
     },
   );
 
-  it("is parsed or refused by name, never with a crash (F62)", () => {
+  itInShares("is parsed or refused by name, never with a crash (F62)", 10_000, (runs) => {
     fc.assert(
       fc.property(raw, (values) => {
         const result = parseConfig(values);
@@ -121,16 +119,16 @@ describe("config with hostile values", () => {
         assert.ok(result.findings.length > 0);
         for (const finding of result.findings) assert.ok(finding.found.length < 400);
       }),
-      propertyRuns(10_000),
+      runs,
     );
-  }).timeout(HANG_LIMIT_MS);
+  });
 
   it("names a key that has a length which cannot be measured (F62)", () => {
     const result = parseConfig({ stage: "network", namespace: { length: { toString: 1 } } });
     assert.ok(!result.ok && result.findings.every(({ key }) => key === "openbao-migration:namespace"));
   });
 
-  it("gives a bounded, inert report (F62)", async () => {
+  itInShares("gives a bounded, inert report (F62)", 500, async (runs) => {
     const state = await standaloneFixture().readState();
     fc.assert(
       fc.property(raw, (values) => {
@@ -138,9 +136,9 @@ describe("config with hostile values", () => {
         const config = result.ok ? result.config : configOf();
         assertInert(formatReport(evaluate(result, config, state).report));
       }),
-      propertyRuns(500),
+      runs,
     );
-  }).timeout(HANG_LIMIT_MS);
+  });
 
   it("cuts a value and a key of 1 MB short", async () => {
     const big = "x".repeat(1_000_000);

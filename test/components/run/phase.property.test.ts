@@ -4,7 +4,7 @@ import { phaseIn } from "../../../components/gate/derived/progress";
 import { blocks } from "../../../components/gate/report";
 import { configOf, NS, SECRET } from "../../support/fixtures/gateFixture";
 import { scenarios, worldOf, type Scenario } from "../../support/fixtures/generatedWorld";
-import { propertyRuns } from "../../support/propertyRuns";
+import { itInShares } from "../../support/propertyRuns";
 
 const FAULTS = ["sealed", "silent", "crashing", "empty", "no pods", "no token"] as const;
 
@@ -26,9 +26,9 @@ function gateWith(scenario: Scenario, fault?: (typeof FAULTS)[number]) {
 }
 
 describe("a sick server or a missing token, at any point of a migration or a rollback", () => {
-  it("does not change the phase, and lets no stage run with fewer checks", async () => {
+  itInShares("does not change the phase, and lets no stage run with fewer checks", 200, async (runs) => {
     const cases = fc.tuple(scenarios, fc.constantFrom(...FAULTS));
-    for (const [scenario, fault] of fc.sample(cases, propertyRuns(200))) {
+    for (const [scenario, fault] of fc.sample(cases, runs)) {
       const [healthy, sick] = [await gateWith(scenario), await gateWith(scenario, fault)];
       const phase = phaseIn(healthy.state);
       const where = `${fault} in ${JSON.stringify(scenario)}`;
@@ -46,5 +46,5 @@ describe("a sick server or a missing token, at any point of a migration or a rol
       // A check may have no server or token to examine. Only a rollback may run then.
       assert.ok(skipped === "" || blocks(sick.report) || sick.config.rollback, `${skipped}: ${where}`);
     }
-  }).timeout(300_000);
+  });
 });
