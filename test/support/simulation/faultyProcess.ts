@@ -1,9 +1,7 @@
 // The clients of one run of the program, which fails or dies at one of its calls.
-import { EventEmitter } from "node:events";
-import { PassThrough } from "node:stream";
-import { text } from "node:stream/consumers";
 import { KubeError, type KubeClient } from "../../../components/cluster/kubeClient";
 import { OpenBaoUnreachable } from "../../../components/openbao/openBaoClient";
+import { helmChild } from "../fakes/helmChild";
 import { manifestOf, type SimulatedCluster } from "./simulatedCluster";
 
 export const FAULTS = ["dies", "is refused", "loses the reply"] as const;
@@ -41,20 +39,14 @@ export class FaultyProcess {
     this.isDead = true;
   }
 
-  /** A stand-in for the child process `helm`. */
   spawnHelm(args: readonly string[]) {
-    const [stdin, stdout, stderr] = [new PassThrough(), new PassThrough(), new PassThrough()];
-    const child = Object.assign(new EventEmitter(), { stdin, stdout, stderr, kill: () => undefined });
-    const run = async (values: string) => {
+    return helmChild(async (values, print) => {
       const release = () => JSON.stringify({ manifest: manifestOf(JSON.parse(values) as object) });
-      stdout.emit("data", Buffer.from(args[0] === "version" ? "v3.19.5" : release()));
+      print(args[0] === "version" ? "v3.19.5" : release());
       if (args[0] === "version" || args.includes("--dry-run=server")) return;
       for (const request of this.cluster.helmUpgrade(JSON.parse(values) as never))
         await this.call("helm upgrade", request, Error);
-    };
-    const exit = (code: number) => () => ["exit", "close"].map((event) => child.emit(event, code));
-    text(stdin).then(run).then(exit(0), exit(1));
-    return child;
+    });
   }
 
   private watched<Client extends object>(client: Client, failure: () => Error): Client {

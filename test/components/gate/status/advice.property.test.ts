@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import childProcess from "node:child_process";
+import { mock } from "node:test";
 import fc from "fast-check";
 import { parseConfig } from "../../../../components/config/readConfig";
 import { partsOf, type RemedyPart } from "../../../../components/config/remedy";
@@ -13,7 +15,7 @@ import {
   unsafeRestarts,
   unusableParts,
 } from "../../../support/adviceOracle";
-import { FakeHelm } from "../../../support/fakes/fakeHelm";
+import { helmChild } from "../../../support/fakes/helmChild";
 import {
   hazardOf,
   hazardScenarios,
@@ -69,6 +71,8 @@ interface Case {
 async function caseOf(scenario: Scenario): Promise<Case> {
   const world = worldOf(scenario);
   const { config, state, report } = await runGate(parseConfig(world.config), world.fixture.access);
+  // All worlds are kept, and the recorded dry runs are most of their size.
+  world.fixture.kube.writes.length = 0;
   const status = statusOf(state, config, TARGET);
   const preview = formatReport({ ...report, status, place: placeOf(config, TARGET) });
   const isShown = (id: string, isUnread: boolean): boolean =>
@@ -99,12 +103,15 @@ async function caseOf(scenario: Scenario): Promise<Case> {
 
 describe("the advice in generated clusters", () => {
   const cases: Case[] = [];
-  let helm: FakeHelm;
 
   before(async function () {
     this.timeout(900_000);
-    helm = new FakeHelm();
-    helm.runs(`if [ "$1" = version ]; then echo v3.19.5; else cat > /dev/null; echo '{"manifest":""}'; fi`);
+    const { spawn } = childProcess;
+    mock.method(childProcess, "spawn", (...args: Parameters<typeof spawn>) =>
+      args[0] === "helm"
+        ? helmChild((_, print) => print(args[1][0] === "version" ? "v3.19.5" : '{"manifest":""}'))
+        : spawn(...args),
+    );
     const { seed, numRuns } = propertyRuns(RUNS);
     const planted = hazardScenarios(UNTOUCHED).map((scenario, n): Scenario => ({
       ...scenario,
@@ -114,7 +121,7 @@ describe("the advice in generated clusters", () => {
     for (const scenario of [...KNOWN, ...some(planted), ...fc.sample(scenarios, { seed, numRuns })])
       cases.push(await caseOf(scenario));
   });
-  after(() => helm.remove());
+  after(() => mock.reset());
 
   /** Lists each kind of violation once, with the first scenario that has it. */
   function assertNone(violations: readonly (readonly [string, Scenario])[]): void {
