@@ -84,6 +84,11 @@ function read(path) {
   }
 }
 
+// Mocha calls this before it starts its workers, each of which would otherwise build the bundle on a fresh clone.
+exports.mochaGlobalSetup = function () {
+  if (this.isParallelMode()) bundledLibrary();
+};
+
 // Every mocha config requires this file, so the one root hook is exported here. It may take as long as the disk needs.
 const { cleanUp } = require("./cleanUp.ts");
 exports.mochaHooks = {
