@@ -219,6 +219,13 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     ],
   },
   {
+    name: "upgrade-1.3.0",
+    from: "--all",
+    setUp: "release 3e02aff0 has passed stage cutover",
+    until: "land",
+    tests: (until) => upgrade("3e02aff0", "cutover", until),
+  },
+  {
     name: "upgrade-1.2.0",
     from: "--all",
     setUp: "release e9bc9a6d has passed stage cutover",
