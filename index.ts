@@ -62,9 +62,8 @@ async function plan() {
   await shareSettings(gate);
   // The server config is only read from stage cutover on, because the check server-config lets the earlier
   // stages run with a config that cannot be converted to Raft.
-  const store = storeFactsIn(state);
   const liveConfig = reaches(config.stage, "cutover")
-    ? await readLiveConfig(kube, config, journal, store)
+    ? await readLiveConfig(kube, config, journal, storeFactsIn(state))
     : undefined;
 
   const planParts = planPartsOf(state, config);
@@ -76,8 +75,8 @@ async function plan() {
     config,
     restrictedDirections: restrictedDirections(state),
     policyForms: policyForms(state),
-    ...policiesDigest(state),
-    ...unusualLabels(state, config.release),
+    policiesDigest: policiesDigest(state),
+    podLabels: unusualLabels(state, config.release),
   });
   stages.add("backup", BackupStage, { config, keySecretVersion: keySecretVersion(state), isDataOnRaft });
   if (liveConfig !== undefined) stages.add("cutover", CutoverStage, { config, ...liveConfig, isDataOnRaft });

@@ -18,7 +18,7 @@ export class BackupStage extends MigrationStage {
   constructor(name: string, args: BackupStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("backup", "openbao-migration:components:BackupStage", name, args.config, opts);
     // The key is tested again when the key Secret changes (F26), until the data is on Raft.
-    const testsKey = { rerunOn: { keySecretVersion: args.keySecretVersion }, keepsInput: args.isDataOnRaft };
+    const testsKey = { rerunOn: { keySecretVersion: args.keySecretVersion }, neverReruns: args.isDataOnRaft };
 
     this.step("inventory-backup");
 

@@ -41,6 +41,7 @@ export class CutoverStage extends MigrationStage {
     this.step("set-aside");
 
     // 4. With every other delivery, the Helm values become a resource here, when they can no longer start a server on the wrong store.
+    // Step flip has them applied, and step roll makes sure that the server's pod has started with them.
     this.step("flip", { after: userAppliesValues ? [] : this.raftValues(name, args) });
     this.step("roll");
 

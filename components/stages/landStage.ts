@@ -24,7 +24,7 @@ export class LandStage extends MigrationStage {
     this.step("resume");
     // Step zero-drift checks the state at one moment, so a later change of the chart must not make it run
     // again.
-    this.step("zero-drift", { findings: { chart: args.chart }, keepsInput: true });
+    this.step("zero-drift", { findings: { chart: args.chart }, neverReruns: true });
     this.step("hand-back");
     this.step("ending");
     // In a terminal, Pulumi shows a step's output only while the step runs, so the final summary is logged

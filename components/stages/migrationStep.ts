@@ -41,7 +41,7 @@ export interface MigrationStepArgs {
    * True if the step must not run again when its input changes, because it records a past state.
    * @default false
    */
-  readonly keepsInput?: boolean;
+  readonly neverReruns?: boolean;
 }
 
 /** The Pulumi resource for one step. This is the only place that creates a command.local.Command. */
@@ -73,7 +73,8 @@ export class MigrationStep extends pulumi.ComponentResource {
       },
       {
         parent: this,
-        ignoreChanges: args.keepsInput === true ? [...IGNORED_PROPERTIES, "environment"] : IGNORED_PROPERTIES,
+        ignoreChanges:
+          args.neverReruns === true ? [...IGNORED_PROPERTIES, "environment"] : IGNORED_PROPERTIES,
         ...(args.record.touchesKey && { additionalSecretOutputs: ["stdout", "stderr"] }),
       },
     );

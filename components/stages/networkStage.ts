@@ -7,6 +7,7 @@ import { MigrationStage, type StageArgs } from "./stage";
 export interface NetworkStageArgs extends StageArgs {
   /** Directions in which the server's pods are restricted by the user's own policies. */
   readonly restrictedDirections: RestrictedDirections;
+  /** How the two policies have to be written for this cluster, such as for its service mesh or its version of Cilium. */
   readonly policyForms?: PolicyForms;
   /**
    * The labels of the server's pods. Set only if they differ from the labels that the official chart uses for

@@ -86,23 +86,23 @@ function selectsWholeRelease({ specs }: PolicyView): boolean {
 export function unusualLabels(
   { statefulSet }: ClusterState,
   release: string,
-): { readonly podLabels?: Readonly<Record<string, string>> } {
+): Readonly<Record<string, string>> | undefined {
   const own = serverLabels(release, valueOr(statefulSet, undefined)?.podLabels);
-  return isDeepStrictEqual(own, serverLabels(release)) ? {} : { podLabels: own };
+  return isDeepStrictEqual(own, serverLabels(release)) ? undefined : own;
 }
 
 /**
  * Returns a digest of the user's policies that select a server. As part of the probe's input, it makes Pulumi repeat
  * the probe before the later stages if one of those policies has changed.
  */
-export function policiesDigest(state: ClusterState): { readonly policiesDigest?: string } {
+export function policiesDigest(state: ClusterState): string | undefined {
   const servers = valueOr(state.policySubjects, undefined)?.servers ?? [];
   const own = policiesOf(state)
     .filter(
       (policy) => policy.name !== POLICY_NAME && servers.some((pod) => specsFor(policy, pod).length > 0),
     )
     .map(({ specs }) => specs);
-  return own.length === 0 ? {} : { policiesDigest: digest(own) };
+  return own.length === 0 ? undefined : digest(own);
 }
 
 function isolatedBy(policies: readonly PolicyView[]): Direction[] {

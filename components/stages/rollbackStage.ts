@@ -15,6 +15,7 @@ export class RollbackStage extends MigrationStage {
   readonly finished: pulumi.Output<unknown>;
 
   constructor(name: string, args: RollbackStageArgs, opts?: pulumi.ComponentResourceOptions) {
+    // Stacks store the time of the attempt under the name movedAt.
     const rerunOn = { movedAt: args.attemptTime };
     super("rollback", "openbao-migration:components:RollbackStage", name, args.config, opts, rerunOn);
 

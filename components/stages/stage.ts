@@ -17,7 +17,7 @@ interface StepOptions {
   /** The step does not read these values, but runs again when one of them changes. */
   readonly rerunOn?: Triggers;
   /** True if the finished step must not run again when its input changes. */
-  readonly keepsInput?: boolean;
+  readonly neverReruns?: boolean;
   /** What the step waits for, besides the step before it. */
   readonly after?: readonly pulumi.Resource[];
 }
@@ -48,12 +48,12 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
   }
 
   /** Creates the step if the config needs it. An id that ends with `N` creates one step for each follower. */
-  protected step(id: LineId, { findings, rerunOn, keepsInput, after = [] }: StepOptions = {}): void {
+  protected step(id: LineId, { findings, rerunOn, neverReruns, after = [] }: StepOptions = {}): void {
     this.expectNext(id);
     const { config } = this;
     for (const record of this.needed.filter((one) => lineOf(one.id) === id)) {
       const input = { ...inputOfStep(record, config, findings), ...this.rerunOn, ...rerunOn };
-      const args = { record, input, namespaceUid: config.namespaceUid, keepsInput };
+      const args = { record, input, namespaceUid: config.namespaceUid, neverReruns };
       const dependsOn = [...this.steps.slice(-1), ...after];
       this.steps.push(new MigrationStep(`${this.stageName}-${record.id}`, args, { parent: this, dependsOn }));
     }

@@ -34,7 +34,7 @@ export class StagePassed extends pulumi.ComponentResource {
     const input = inputOfStep(record, config, { plan, rehearsed, stageSteps });
     const step = new MigrationStep(
       `${name}-step`,
-      { record, input, namespaceUid: config.namespaceUid, keepsInput: true },
+      { record, input, namespaceUid: config.namespaceUid, neverReruns: true },
       { parent: this },
     );
     this.finished = step.finished;

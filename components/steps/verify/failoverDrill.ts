@@ -34,7 +34,7 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-const FAILOVER_SECONDS = 60;
+const VOTERS_SECONDS = 60;
 /**
  * How often the leader is asked to step down. Raft may elect the same node again, for example if the others
  * lag behind or have just stepped down themselves.
@@ -79,7 +79,7 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
   async verify(ctx, drill): Promise<Facts<"failover-drill">> {
     const pods = podNames((await readServerState(ctx)).statefulSet);
     const rootToken = await ctx.token();
-    const voters = await until("all nodes to be voters after the drill", FAILOVER_SECONDS, async () => {
+    const voters = await until("all nodes to be voters after the drill", VOTERS_SECONDS, async () => {
       const leader = await leaderPod(ctx, pods);
       if (leader === undefined) return { seen: "no active node" };
       const count = (await raftPeers(ctx.bao(leader), rootToken)).filter((peer) => peer.voter).length;

@@ -82,10 +82,10 @@ describe("a release and a StatefulSet of different names", () => {
 
   it("have pods that the policy for Raft selects by their own labels, and the usual ones need none", async () => {
     const fixture = standaloneFixture();
-    assert.deepEqual(unusualLabels(await fixture.readState(), "openbao"), {});
+    assert.equal(unusualLabels(await fixture.readState(), "openbao"), undefined);
     const labels = { "app.kubernetes.io/name": "secrets", "app.kubernetes.io/instance": "vault" };
     fixture.patch(STATEFUL_SET, { spec: { template: { metadata: { labels } } } });
-    const { podLabels } = unusualLabels(await fixture.readState(), "openbao");
+    const podLabels = unusualLabels(await fixture.readState(), "openbao");
     const { spec } = networkPolicyObject({ namespace: NS, release: "openbao", podLabels }, ["Ingress"]);
     assert.equal(
       selectorMatchesLabels(spec["podSelector"] as object, { ...labels, component: "server" }),

@@ -207,7 +207,7 @@ describe("a policy that selects only some servers (F46)", () => {
 
 describe("the input that makes the probe run again", () => {
   it("changes with the user's policies for the server, and with no others", async () => {
-    const digest = async (fixture: GateFixture) => policiesDigest(await fixture.readState()).policiesDigest;
+    const digest = async (fixture: GateFixture) => policiesDigest(await fixture.readState());
     const own = egress(SERVERS, DNS, toAddress("10.0.0.0/8"));
     const before = await digest(withPolicies(own));
     assert.equal(await digest(withPolicies()), undefined);
