@@ -42,7 +42,7 @@ export function backupTests(landed: () => Landed): void {
   const run = (program: string, ...words: string[]) =>
     execFileSync(program, words, {
       cwd: landed().project,
-      env: { ...landed().env, NS: "secrets", POD: "bao-openbao-0" },
+      env: { ...landed().env, NS: "secrets", POD: "bao-openbao-0", SNAPSHOT: "openbao-backup.snap" },
       encoding: "utf8",
       stdio: "pipe",
       timeout: 600_000,
