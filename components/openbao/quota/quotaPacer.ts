@@ -79,10 +79,12 @@ export class QuotaPacer {
     private readonly options: PacerOptions,
   ) {
     const used = quotaFor(rules, { namespace: "", path: QUOTAS_PATH });
-    // The queue without a quota comes last, so that it cannot make the others miss their turns.
-    this.queues = new Map(
-      [...rules.quotas, undefined].map((one) => [one, new Queue(one, one === used ? EARLIER_REQUESTS : 0)]),
+    const queues = [...rules.quotas, undefined].map(
+      (one) => [one, new Queue(one, one === used ? EARLIER_REQUESTS : 0)] as const,
     );
+    // The tightest quota is served first. Otherwise the requests under a loose one would fill every free slot, and
+    // the slowest queue would only begin when the others are empty.
+    this.queues = new Map(queues.sort(([, a], [, b]) => b.gapMs - a.gapMs));
     for (const request of options.expected) this.queueOf(request).expected++;
   }
 

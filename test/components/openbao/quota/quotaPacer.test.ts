@@ -29,4 +29,18 @@ describe("requests beside a mount with a tight quota", () => {
     await assert.rejects(slow, /sealed/);
     assert.deepEqual({ most, sent, requests }, { most: 3, sent: 21, requests: 19 });
   });
+
+  it("do not take the slot of a request whose turn under that quota has come", async () => {
+    const limits = { intervalSeconds: 1, blockSeconds: 0, inheritable: false };
+    const quotas = [
+      { name: "loose", path: "fast/", rate: 1e6, ...limits },
+      { name: "tight", path: "slow/", rate: 40, ...limits },
+    ];
+    const pacer = new QuotaPacer({ quotas, exemptPaths: [] }, { parallel: 1, expected: [] });
+    const sent: string[] = [];
+    const request = (path: string) =>
+      pacer.inTurn({ namespace: "", path }, false, () => nextTick(void sent.push(path)));
+    await Promise.all(["fast/a", "fast/a", "fast/a", "slow/a"].map(request));
+    assert.deepEqual(sent, ["fast/a", "slow/a", "fast/a", "fast/a"]);
+  });
 });
