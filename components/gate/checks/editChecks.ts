@@ -43,8 +43,7 @@ export const editChecks: readonly Check[] = [
       "the live objects of the release, compared with what the next apply of the chart would make of them, and the release's post-renderers",
     judge: (state, config) => {
       const expected = "no edit in the cluster that the Helm values lack";
-      // The server would not survive a restart now. Only a step may refuse, because it can take the values back.
-      if (hasValuesAheadOfStop(state)) return notApplicable("the values for Raft are applied already");
+      if (hasValuesAheadOfStop(state)) return judgeWithoutRefusal(state, config, expected);
       if (endsOutage(state, config) || diagnose(state, config).served !== true)
         return notApplicable("OpenBao is not available");
       if (!isApplyAhead(state, config)) return notApplicable("the chart is not applied next");
@@ -59,6 +58,17 @@ export const editChecks: readonly Check[] = [
     remedy: `Add the Helm values that the finding shows, or give the edits up with the config key discardEdits (${docsPath("delivery.md#edits-that-the-helm-values-lack")}).`,
   },
 ];
+
+/**
+ * Judges a release whose values for Raft are applied already. Its server would not survive a restart, so only a step may
+ * refuse, because a step can take the values back.
+ */
+function judgeWithoutRefusal(state: ClusterState, config: MigrationConfig, expected: string): Judgement {
+  const view = valueOr(state.lostEdits, undefined);
+  return view === undefined || view.lost !== undefined || view.overridden !== undefined
+    ? notApplicable("the values for Raft are applied already, so the steps judge any edit")
+    : judgeView(view, config, expected);
+}
 
 function judgeView(view: EditsView, config: MigrationConfig, expected: string): Judgement {
   const { lost, overridden, whyNot, compared, left } = view;
