@@ -16,6 +16,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
+import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../../support/fixtures/movedStates";
 import { crashing } from "../../../../support/fixtures/sickServers";
 import { gateRow } from "../../../../support/gateRow";
@@ -41,10 +42,29 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), []);
   });
 
-  it("are those of the first run after a slow merge, except the one of what an apply would undo", async () => {
-    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), [
-      "live-edits NONE",
+  it("are those of the first run after a slow merge", async () => {
+    assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), []);
+  });
+
+  it("leave an edit to the steps once the values for Raft are applied", async () => {
+    const manifest =
+      "{ apiVersion: v1, kind: Service, metadata: { name: openbao-ui }, spec: { type: ClusterIP } }";
+    const fixture = withJournal(openPolicy(standaloneFixture()), [
+      ...UNTIL_BACKUP,
+      ["pause", "done"],
+      ["stop", "act"],
     ]);
+    fixture.kube
+      .put(revisionPath(3), releaseSecret({ revision: 3, manifest }))
+      .put(`${NS}/services/openbao-ui`, { spec: { type: "NodePort" } });
+    const outcomeWith = async (server: object) => {
+      const metadata = { annotations: { [PAUSED_ANNOTATION]: "me" } };
+      fixture.patch(RELEASE, { metadata, spec: { suspend: true, values: { server } } });
+      return (await gateRow(fixture, "live-edits", { stage: "cutover" })).outcome;
+    };
+    assert.equal(await outcomeWith({}), "FAIL");
+    const ha = { enabled: true, replicas: 1, raft: { enabled: true, setNodeId: true } };
+    assert.equal(await outcomeWith({ standalone: { enabled: false }, ha }), "NONE");
   });
 
   it("find that the merged values have created no Service for the leader", async () => {
