@@ -34,7 +34,7 @@ export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
 
 interface Field<Schema extends z.ZodType = z.ZodType> {
   readonly schema: Schema;
-  /** Absent if the value is not in the config, but among the `Findings`. */
+  /** Takes the field's value from the config. A field without this function gets its value from the gate or the plan. */
   readonly fromConfig?: (config: MigrationConfig) => unknown;
   /** The name under which stacks store the field, if that differs from its own. */
   readonly storedAs?: string;
@@ -157,7 +157,7 @@ const DECLARABLE = {
     z.array(z.strictObject({ namespace: z.string(), name: z.string() })).optional(),
     (config) => config.externalSecrets,
   ),
-  /** Absent means OpenBao's default. */
+  /** The field is absent if the config asks for OpenBao's own Raft timing, which needs no line in the server config. */
   performanceMultiplier: field(
     z.number().int().optional(),
     (config) => raftTiming(config.performanceMultiplier).performanceMultiplier,

@@ -21,7 +21,7 @@ const PLAIN_VALUES: Readonly<Record<string, string>> = {
   "spec.template.spec.hostNetwork": VALUES.hostNetwork,
 };
 
-/** The server's variables that a value of their own sets, unless they are among the extra variables. */
+/** The environment variables for which the chart has a dedicated Helm value, with the path of that value. */
 const VARIABLES: Readonly<Record<string, string>> = {
   BAO_LOG_LEVEL: VALUES.logLevel,
   BAO_LOG_FORMAT: VALUES.logFormat,
@@ -89,7 +89,7 @@ function serviceValues({ object, field, live }: Edit, release: string): Values |
   });
 }
 
-/** Returns the values by their dotted paths. */
+/** Returns the Helm values that keep an edit of the StatefulSet, with their dotted paths as the keys. */
 function workloadValues({ field, live, path, appliedValues }: Edit): Values | undefined {
   const plain = PLAIN_VALUES[field];
   if (plain !== undefined) return { [plain]: live ?? null };
