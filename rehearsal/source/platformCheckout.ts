@@ -5,6 +5,9 @@ import { promisify } from "node:util";
 import {
   HELM_RELEASE_FILE,
   helmValuesText,
+  LOCAL_FOLDERS,
+  OVERLAY_FILES,
+  patchText,
   PLATFORM_TREE,
   releaseText,
   VALUES_FILE,
@@ -25,9 +28,14 @@ export function checkoutIn(runDir: string): string {
 /**
  * Creates the sample GitOps repository in `folder`, with the manifests that install OpenBao as a single
  * commit on branch main. An existing repository with commits is left unchanged.
+ * @param clusters with "prod", the cluster local is left out, so that a migration may commit to the base
  * @throws Error if the folder contains other files, or if git fails
  */
-export async function makePlatformCheckout(folder: string, variant: SourceVariant = {}): Promise<void> {
+export async function makePlatformCheckout(
+  folder: string,
+  variant: SourceVariant = {},
+  clusters: "prod" | "prod and local" = "prod",
+): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const found = readdirSync(folder);
   if (found.includes(".git") && (await git(folder, "rev-list", "--all", "--max-count=1")) !== "") return;
@@ -38,6 +46,9 @@ export async function makePlatformCheckout(folder: string, variant: SourceVarian
   }
   await git(folder, "init", "--quiet", "--template=", "--initial-branch=main");
   cpSync(PLATFORM_TREE, folder, { recursive: true });
+  if (clusters === "prod") for (const own of LOCAL_FOLDERS) rmSync(join(folder, own), { recursive: true });
+  const patch = join(folder, OVERLAY_FILES.patch);
+  writeFileSync(patch, patchText(readFileSync(patch, "utf8"), variant));
   const file = join(folder, HELM_RELEASE_FILE);
   writeFileSync(file, releaseText(readFileSync(file, "utf8"), variant));
   if (!usesDelivery("flux", variant)) {

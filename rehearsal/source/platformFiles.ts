@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isMap, parse, parseAllDocuments, parseDocument, type Document } from "yaml";
+import { isMap, parse, parseAllDocuments, parseDocument, stringify, type Document } from "yaml";
 import type { HelmReleaseRef, ReleaseName } from "../../components/release/release";
 import { helmReleaseEdit } from "../../components/checkout/helmReleaseEdit";
 import type { KubeObject } from "../../components/cluster/kubeObject";
@@ -12,6 +12,7 @@ import { withSeal } from "./sealValues";
 import { TLS_CA_FILE } from "../cluster/servers";
 import { withTls } from "./sourceTls";
 import type { SourceStorageKind } from "../options/rehearsedMethod";
+import { merged } from "../../components/release/values/mergeValues";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 
 /**
@@ -36,6 +37,19 @@ export const RAFT_POLICY_FILE = `${RELEASE_FOLDER}/networkpolicy-raft.yaml`;
  */
 export const REPLICA_FLOOR_FILE =
   "k8s/bases/infrastructure/cluster-policies/best-practices/validate-replica-floor.yaml";
+
+const PROD_OVERLAY = "k8s/providers/hetzner/infrastructure";
+/**
+ * The config keys below `git` that name files in the overlay of the cluster prod. The files above are in the base,
+ * which the cluster local reads too. Only `VARIABLES_FILE` belongs to prod.
+ */
+export const OVERLAY_FILES = {
+  patch: `${PROD_OVERLAY}/controllers/openbao/patches/helm-release-patch.yaml`,
+  networkPolicy: `${PROD_OVERLAY}/controllers/networkpolicy-raft.yaml`,
+  replicaFloor: `${PROD_OVERLAY}/cluster-policies/validate-replica-floor.yaml`,
+} as const;
+/** The folders that only the cluster local reads. No rehearsal installs that cluster. */
+export const LOCAL_FOLDERS: readonly string[] = ["k8s/clusters/local", "k8s/providers/docker"];
 
 /**
  * The path of the Helm values file inside the checkout, for the config key `git.values`. It is used when
@@ -139,6 +153,20 @@ export function releaseText(text: string, variant: SourceVariant): string {
   return document.toString({ lineWidth: 0 });
 }
 
+/** Adapts the text of prod's patch to the namespace and name of the source server's HelmRelease. */
+export function patchText(text: string, variant: SourceVariant): string {
+  const document = parseDocument(text);
+  const { namespace, name } = sourceRelease(variant);
+  document.setIn(["metadata", "namespace"], namespace);
+  document.setIn(["metadata", "name"], name);
+  return document.toString({ lineWidth: 0 });
+}
+
+/** Applies a patch to the text of the HelmRelease. Kustomize merges the maps of a custom resource, and replaces its lists. */
+export function patchedRelease(release: string, patch: string): string {
+  return stringify(merged(parse(release), parse(patch)), { lineWidth: 0 });
+}
+
 function withPods(text: string, { probe, like = {} }: SourceVariant): string {
   const document = parseDocument(text);
   if (probe === "exec") document.deleteIn(["spec", "values", "server", "readinessProbe"]);
@@ -198,17 +226,18 @@ function variablesOf(tree: string): Record<string, string> {
 }
 
 /**
- * Returns the Kubernetes objects of the sample GitOps repository in the order in which to apply them, with
+ * Returns the Kubernetes objects of the sample GitOps repository's cluster prod in the order in which to apply them, with
  * the variables substituted as Flux would.
  */
 export function platformObjects(tree = PLATFORM_TREE, variant: SourceVariant = {}): KubeObject[] {
   const variables = variablesOf(tree);
+  const patch = patchText(readFileSync(join(tree, OVERLAY_FILES.patch), "utf8"), variant);
   const names = ["namespace.yaml", "networkpolicy.yaml", "helm-repository.yaml", "helm-release.yaml"];
   return names
     .filter((name) => usesDelivery("flux", variant) || !name.startsWith("helm-"))
     .flatMap((name) => {
       const file = readFileSync(join(tree, RELEASE_FOLDER, name), "utf8");
-      const text = name === "helm-release.yaml" ? releaseText(file, variant) : file;
+      const text = name === "helm-release.yaml" ? patchedRelease(releaseText(file, variant), patch) : file;
       const documents = parseAllDocuments(substitute(text, variables));
       return documents.map((document) => {
         if (document.errors.length > 0)

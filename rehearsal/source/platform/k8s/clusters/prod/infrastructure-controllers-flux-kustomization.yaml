@@ -13,7 +13,7 @@ spec:
   wait: true
   # Immutable fields are changed by deleting the object and making it anew.
   force: true
-  path: ./k8s/bases/infrastructure/controllers
+  path: ./k8s/providers/hetzner/infrastructure/controllers
   sourceRef:
     kind: GitRepository
     name: flux-system
