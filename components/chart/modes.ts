@@ -3,6 +3,10 @@ import { helmValues, pathOf, valueIn, VALUES, type HelmValues } from "./values";
 
 export type ChartMode = "standalone" | "raft" | "ha-without-raft" | "dev" | "off";
 
+/** The sentence that goes with the Helm values for Raft wherever they are handed to the user. */
+export const ONLY_FOR_MIGRATED_SERVERS =
+  "The values for Raft must not reach another server that has not been migrated, because it would start empty.";
+
 /** The sections of the values that configure the two modes. */
 export const MODE_SECTIONS: readonly string[] = [VALUES.standalone, VALUES.ha];
 

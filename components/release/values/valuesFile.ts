@@ -3,17 +3,18 @@ import { replacePrivateFile } from "../../local/privateFile";
 import { Refused } from "../../run/step";
 import { ignoreOutput } from "../../local/gitIgnore";
 import { fileHasCredential } from "../../openbao/config/literalCredentials";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
 
 /**
- * Writes Helm values to the file that the config key `valuesFile` names. Git ignores the file if the values
- * contain a credential.
+ * Writes Helm values to the file that the config key `valuesFile` names, below a comment for whoever copies
+ * them. Git ignores the file if the values contain a credential.
  * @returns warnings for the user
  * @throws Refused if the file cannot be written (F65)
  */
 export function writeValuesFile(file: string, text: string): string[] {
   const warnings = fileHasCredential(text) ? ignoreOutput(file) : [];
   try {
-    replacePrivateFile(resolve(file), text);
+    replacePrivateFile(resolve(file), `# ${ONLY_FOR_MIGRATED_SERVERS}\n${text}`);
     return warnings;
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code ?? "unknown";

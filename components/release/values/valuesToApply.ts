@@ -19,6 +19,7 @@ import { snippetOf, type RemedyPart } from "../../config/remedy";
 import { kubectl } from "../../config/commands";
 import { LAYER_KEY, layerOf, layerPath, LAYERS } from "./layers";
 import { ifForbidden } from "../ifForbidden";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
@@ -68,6 +69,8 @@ export async function showValues(
     ...(change === "set" && valuesFile !== undefined
       ? await writtenValues(ctx, valuesFile, values, wrapper)
       : []),
+    // The other requests only add to the values that have the server config for Raft.
+    ...(change === "set" && haRaftConfig(values) !== undefined ? [ONLY_FOR_MIGRATED_SERVERS] : []),
     ...conditions(wrapper, application),
   ]);
   // Record in the journal when the step began to wait for the user.

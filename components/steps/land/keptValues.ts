@@ -11,6 +11,7 @@ import { writeValuesFile } from "../../release/values/valuesFile";
 import { merged } from "../../release/values/mergeValues";
 import { ownedValues } from "../../release/values/serviceValues";
 import { helmValues, VALUES } from "../../chart/values";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
 
 const HIDDEN = `# ${VALUES.raftConfig} is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file`;
 
@@ -37,13 +38,14 @@ export async function showValuesToKeep(ctx: StepContext<"valuesFile">): Promise<
     stringify(ownValues({ ...ctx.input, helmRelease }, some), { lineWidth: 0 });
   if (valuesFile !== undefined) {
     for (const warning of writeValuesFile(valuesFile, toYaml(values))) ctx.log(warning);
-    ctx.log(`${keepValues}: they are in the file "${valuesFile}"`);
+    ctx.log(`${keepValues}: they are in the file "${valuesFile}". ${ONLY_FOR_MIGRATED_SERVERS}`);
     return { values: "written" };
   }
   const config = haRaftConfig(values);
   const secret = config !== undefined && containsCredential(config);
   const shown = secret ? merged(values, helmValues({ [VALUES.raftConfig]: null })) : values;
-  ctx.log(`${keepValues}:`, [snippetOf(`${secret ? `${HIDDEN}\n` : ""}${toYaml(shown)}`)]);
+  const comments = [`# ${ONLY_FOR_MIGRATED_SERVERS}`, ...(secret ? [HIDDEN] : [])];
+  ctx.log(`${keepValues}:`, [snippetOf([...comments, toYaml(shown)].join("\n"))]);
   return { values: "shown" };
 }
 

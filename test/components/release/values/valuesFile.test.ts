@@ -1,9 +1,17 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
 import { writeValuesFile } from "../../../../components/release/values/valuesFile";
 import { GitFolder } from "../../local/gitFolder";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes";
 
 describe("the values file", () => {
+  it("begins with the warning about other servers, as a comment", () => {
+    const file = new GitFolder().at("values.yaml");
+    writeValuesFile(file, "server: {}\n");
+    assert.equal(readFileSync(file, "utf8"), `# ${ONLY_FOR_MIGRATED_SERVERS}\nserver: {}\n`);
+  });
+
   it("is ignored by Git only if it contains a credential", () => {
     const folder = new GitFolder();
     for (const [name, token] of Object.entries({ literal: "abc", reference: "env://TOKEN" })) {

@@ -9,6 +9,7 @@ import { releaseSecret, revisionPath } from "../../../support/fixtures/helmRelea
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
 import { merged } from "../../../../components/release/values/mergeValues";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes";
 
 const THREE = { server: { ha: { replicas: 3 } } };
 
@@ -67,6 +68,16 @@ describe("the Helm values that the user is asked to apply", () => {
       bao: merged(raftLayer(RAFT, "external"), { server: { ha: { replicas: 3 } } }),
     });
     assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
+  });
+
+  it("come with one warning about other servers, if they have the server config for Raft", async () => {
+    const warnings = async (values: object): Promise<number> =>
+      (await said(await renderedFrom({ chart: "bao" }), values)).split(ONLY_FOR_MIGRATED_SERVERS).length - 1;
+    const ofHarden = { server: { ha: { raft: { config: `${RAFT}\nseal "static" {}` } } } };
+    assert.deepEqual(
+      [await warnings(raftLayer(RAFT, "external")), await warnings(ofHarden), await warnings(THREE)],
+      [1, 1, 0],
+    );
   });
 
   it("do not go to valuesFile if they are to be removed", async () => {

@@ -17,6 +17,7 @@ import { awaitsMerge, refusesToAct } from "../../../../support/refuses";
 import { fakeServer, peer } from "../../../../support/fakes/fakeOpenBao";
 import { tempFolder } from "../../../../support/tempFolder";
 import { logTo } from "../../../../support/printed";
+import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../../components/chart/modes";
 
 const OWNER = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
 const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/flux-system";
@@ -83,6 +84,14 @@ describe("stage land without a checkout", () => {
     const [, yaml = ""] = /:\n( {2}[^]*)/.exec(told.join("\n")) ?? [];
     assert.deepEqual(parse(yaml), { server: raft() });
     assert.match(yaml, /config: \|\n/);
+  });
+
+  it("warns once about other servers, whether it prints the values or writes them to a file", async () => {
+    await moved();
+    for (const input of [{}, { valuesFile: join(tempFolder("kept-values"), "values.yaml") }]) {
+      await runPhases(landGit, context("land-git", input));
+      assert.equal(told.splice(0).join("\n").split(ONLY_FOR_MIGRATED_SERVERS).length - 1, 1);
+    }
   });
 
   it("shows no config with a credential, which only the file gets that was asked for", async () => {
