@@ -3,6 +3,12 @@ import type { Remedy, RemedyPart } from "../config/remedy";
 import type { ReleaseName } from "./release";
 import { VALUES } from "../chart/values";
 
+/** The section of the manual for a server that has got the Helm values for Raft without a migration. */
+export const EARLY_VALUES_PAGE = "troubleshooting.md#the-values-for-raft-were-applied-too-early";
+
+/** Goes with any advice to revert the Helm values for Raft in Git. */
+export const UNLESS_SHARED = `If a migrated cluster reads the same values for Raft, a revert would take it down, so override them for this cluster instead (${docsPath(EARLY_VALUES_PAGE)}).`;
+
 /** The parts of messages and remedies whose wording depends on the tool that applies the chart. */
 export interface DeliveryAdvice {
   /** Where to keep the Helm values that stage land prints. It begins a sentence, and has no full stop. */
@@ -26,6 +32,11 @@ export interface DeliveryAdvice {
   /** How to revert the last change of the chart or its values. */
   revertLast(name: ReleaseName): RemedyPart[];
   /**
+   * How to override Helm values for this cluster, and for no other that reads the same files.
+   * @param values the values as a snippet, and the sentences that complete them
+   */
+  overrideHere(name: ReleaseName, values: readonly RemedyPart[]): RemedyPart[];
+  /**
    * How to pin versions.
    * @param pins what to pin, as the object of the verb
    * @param more a further sentence with a leading space, or an empty text
@@ -48,6 +59,10 @@ export const GENERAL_ADVICE: DeliveryAdvice = {
   showFailure: ({ release }) => kubectl(["describe", "statefulset", release]),
   revertLast: () => [
     "Revert the change where your tool keeps the chart and its values, and let the tool apply it.",
+  ],
+  overrideHere: (_name, values) => [
+    "Put these values where your tool reads them last, and only for this cluster. Complete them before you let it apply them:",
+    ...values,
   ],
   pin: (_name, pins, more) =>
     `Where your tool keeps the chart and its values, pin ${pins}.${more} Let the tool apply that change.`,

@@ -389,7 +389,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F108: [
     "The cutover cannot start from the Application's current revision, because the server's objects are not Synced with it, or because it already selects Raft.",
-    "Review the Application's diff, and sync it before stage cutover. Revert a commit that selects Raft.",
+    "Review the Application's diff, and sync it before stage cutover. Revert a commit that selects Raft, or override it for this cluster if a migrated cluster reads it, too.",
   ],
   F109: [
     "A sync window of the Argo CD AppProject can block the syncs with which this program applies the Helm values.",

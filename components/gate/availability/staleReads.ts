@@ -39,7 +39,9 @@ export function staleReadsOf(
   isLanding = false,
 ): StaleReads | undefined {
   const servers = Object.entries(facts.servers).flatMap(([pod, one]) =>
-    one.known && one.value.seal.storageType === "raft" ? { pod, ...one.value } : [],
+    one.known && one.value.seal.initialized && one.value.seal.storageType === "raft"
+      ? { pod, ...one.value }
+      : [],
   );
   const set = valueOr(facts.statefulSet, undefined);
   if (servers.length === 0 || set === undefined || !wantsCurrentReads(facts, config)) return undefined;

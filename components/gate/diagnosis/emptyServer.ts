@@ -34,7 +34,9 @@ export function emptyServer(
     evidence,
     remedy,
   });
-  if (storage === "raft" && valueOr(facts.pods, []).length > 1 && next.opensStore !== false)
+  const isOnOtherStorage = valueOr(facts.renderedStorage, seal.storageType) !== seal.storageType;
+  const mayJoin = storage === "raft" && !isOnOtherStorage && valueOr(facts.pods, []).length > 1;
+  if (mayJoin && next.opensStore !== false)
     return finding(
       [
         "A Raft node without data joins the other nodes by itself. Its log says why it has not:",
@@ -42,7 +44,6 @@ export function emptyServer(
       ],
       evidenceOf(troubleOf(facts, pod.name)),
     );
-  const isOnOtherStorage = valueOr(facts.renderedStorage, seal.storageType) !== seal.storageType;
   if (next.opensStore !== false && !isOnOtherStorage)
     return { ...finding(findStore(facts, pod), [whyStoreIsMissing(facts)]), warning: DO_NOT_INITIALISE };
   return finding(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config), [

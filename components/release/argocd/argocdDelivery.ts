@@ -34,6 +34,7 @@ import { remedyOf } from "../../config/remedy";
 import { NOTE } from "../../run/stepEvents";
 import { untilApplied } from "../untilApplied";
 import { syncedEdits } from "./syncedEdits";
+import { UNLESS_SHARED } from "../deliveryAdvice";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other
@@ -149,14 +150,14 @@ async function newPin(ctx: StepContext): Promise<Pin> {
     throw new Refused(
       `${describeApplication(application)} has synced Helm values for Raft before the cutover, so a rollback would have no revision to return to. The server keeps running, but must not be restarted`,
       "F108",
-      "Revert that commit, and let Argo CD sync. Stage land makes the commit for Raft.",
+      `Revert that commit, and let Argo CD sync. ${UNLESS_SHARED} Stage land makes the commit for Raft.`,
     );
   const unsynced = unsyncedObjects(application, ctx.input, true);
   if (unsynced.length > 0)
     throw new Refused(
       `${describeApplication(application)} does not report ${unsynced.join(", ")} as Synced, so this program's sync would also apply somebody else's changes. The server keeps running`,
       "F108",
-      `Review the Application's diff in Argo CD. If it selects Raft, revert that commit. Otherwise sync it. ${PERMANENT_DIFF_ADVICE}`,
+      `Review the Application's diff in Argo CD. Sync it, unless it selects Raft. In that case, revert that commit. ${UNLESS_SHARED} ${PERMANENT_DIFF_ADVICE}`,
     );
   return {
     ...pinSources({ ...found, application }),

@@ -17,6 +17,11 @@ export const argocdFacts: DeliveryFacts = {
     ...GENERAL_ADVICE,
     keepValues: "commit these values to the Helm values of the Argo CD Application",
     revertLast: () => ["Revert the change in Git, and let Argo CD sync it."],
+    overrideHere: (_name, values) => [
+      "Put these values into a file that only this cluster's Application reads, as the last of its valueFiles. If it has inline values, put them there:",
+      ...values,
+      "Commit that, and let Argo CD sync it.",
+    ],
     pin: (_name, pins, more) => `In Git, pin ${pins}.${more} Let Argo CD sync that change.`,
   },
   readsValues: false,

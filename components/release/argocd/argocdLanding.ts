@@ -17,6 +17,7 @@ import { whyPauseIsBroken } from "./brokenPause";
 import { NotMerged } from "../../run/awaitedMerge";
 import { isEntryOf } from "../../cluster/journal";
 import { docsPath } from "../../config/commands";
+import { UNLESS_SHARED } from "../deliveryAdvice";
 
 export const argocdLanding: OverrideLanding = {
   source: async (kube, name) => valuesSource(await serverApplication(kube, name)),
@@ -44,13 +45,12 @@ export const argocdLanding: OverrideLanding = {
       return wantsRaft(await runningValues(ctx))
         ? {
             why: "Git selects Raft, and somebody has synced it. The server would not survive a restart",
-            remedy: "Revert that commit, and sync the Application.",
+            remedy: `Revert that commit, and sync the Application. ${UNLESS_SHARED}`,
           }
         : undefined;
     return {
       why: `${difference.text}, so Git may select Raft`,
-      remedy:
-        "Open the diff in Argo CD. If it switches the server to Raft, revert that commit. Otherwise terminate the operation that blocks syncs, and sync the Application.",
+      remedy: `Open the diff in Argo CD. If it switches the server to Raft, revert that commit. Otherwise terminate the operation that blocks syncs, and sync the Application. ${UNLESS_SHARED}`,
     };
   },
 };

@@ -1,9 +1,12 @@
 import { docsPath, kubectl } from "../../config/commands";
-import { askToSet } from "../../config/remedy";
+import { askToSet, type RemedyPart } from "../../config/remedy";
 import type { DeliveryAdvice } from "../deliveryAdvice";
 import { helmReleaseOf, type ReleaseName } from "../release";
 import { describeRelease } from "./fluxCommands";
 import { VALUES } from "../../chart/values";
+import { RECONCILE } from "./fluxOwner";
+
+const PATCH_FILE = "file-storage.yaml";
 
 export const fluxAdvice: DeliveryAdvice = {
   keepValues: "keep these values by merging them into spec.values in the source of the HelmRelease",
@@ -33,9 +36,28 @@ export const fluxAdvice: DeliveryAdvice = {
   revertLast: (of) => [
     `Revert the change of ${nameInFull(of)} in Git, and wait until Flux has applied the revert.`,
   ],
+  overrideHere(of, values) {
+    const { namespace, name } = helmReleaseOf(of);
+    return [
+      `Save this patch as ${PATCH_FILE}:`,
+      ...values.map((part) => asPatch(name, part)),
+      "Keep the Kustomization from undoing the patch, and apply it. This needs no merge:",
+      kubectl(["annotate", "helmrelease", name, `${RECONCILE}=disabled`, "--overwrite"], { namespace }),
+      kubectl(["patch", "helmrelease", name, "--type=merge", "--patch-file", PATCH_FILE], { namespace }),
+      "Later, commit the patch to an overlay that only this cluster reads, and only then remove that annotation.",
+    ];
+  },
   pin: (of, pins, more) =>
     `In Git, for ${nameInFull(of)}, pin ${pins}.${more} Wait until Flux has applied that commit.`,
 };
+
+/** Turns a snippet of Helm values into a patch of the HelmRelease, which both kubectl and Kustomize accept. */
+function asPatch(name: string, part: RemedyPart): RemedyPart {
+  if (typeof part === "string" || !("snippet" in part)) return part;
+  const head = ["apiVersion: helm.toolkit.fluxcd.io/v2", "kind: HelmRelease", "metadata:"];
+  const values = part.snippet.map((line) => `    ${line}`);
+  return { snippet: [...head, `  name: ${JSON.stringify(name)}`, "spec:", "  values:", ...values] };
+}
 
 function nameInFull(of: ReleaseName): string {
   const { namespace, name } = helmReleaseOf(of);

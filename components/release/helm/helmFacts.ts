@@ -30,6 +30,10 @@ export const helmFacts: DeliveryFacts = {
       "This goes back by one revision. For an older one, add its number:",
       helm(["rollback", plainRelease(of).name]),
     ],
+    overrideHere: (_of, values) => [
+      "A Helm upgrade with the shared values selects Raft. So put these into a file that every upgrade of this cluster passes last:",
+      ...values,
+    ],
     pin: (_of, pins, more) => `Upgrade the release as you usually do, but pin ${pins}.${more}`,
   },
   readsValues: true,

@@ -15,6 +15,7 @@ import { recordOldObjects } from "./applyRaftValues";
 import { askForRaftValues, describeMissingValues } from "./awaitRaftValues";
 import { withdrawAfter } from "./withdrawRaftValues";
 import { VALUES } from "../../chart/values";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -49,8 +50,7 @@ export const askRaftValues: Step<"ask-raft-values", typeof READS> = {
         state: "refuse",
         hazard: "F56",
         why: `OpenBao is NOT available: the Helm values for Raft were applied before this step asked for them, and ${ctx.input.release}-0 has started on an empty Raft store. The data is intact`,
-        remedy:
-          "Do not initialise the server. Revert those values. The status then says when to replace the pod.",
+        remedy: `Do not initialise the server. Revert those values. ${UNLESS_SHARED} The status then says when to replace the pod.`,
       };
     }
     const strategy = current.statefulSet.spec?.updateStrategy?.type;

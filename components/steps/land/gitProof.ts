@@ -6,6 +6,7 @@ import { git as gitCommand } from "../../config/commands";
 import { remedyOf, type Remedy } from "../../config/remedy";
 import { gitValuesOf } from "../../checkout/gitValues";
 import type { OverrideLanding } from "../../release/landing";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice";
 
 /**
  * Whether Git has the standalone values, so that the release may be resumed after a rollback. If Git still selected
@@ -46,6 +47,7 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
       return {
         standalone: false,
         why: `${committed.from} has the values for Raft, which the next upgrade of the release would apply. Revert that first`,
+        remedy: UNLESS_SHARED,
       };
     // Check the followed commit, too, because it may be from another branch or repository than the checkout's
     // remote.
@@ -54,6 +56,7 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
       return {
         standalone: false,
         why: `${who} follows ${followed.from}, which has the values for Raft. Revert that first`,
+        remedy: UNLESS_SHARED,
       };
     return (
       (await unmergedBranch(git)) ?? { standalone: true, why: `${committed.from} has the standalone values` }

@@ -14,6 +14,7 @@ import { Refused, type Facts, type Observation, type Step, type StepContext } fr
 import { readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
 import { deliveryOf } from "../../release/deliveryOf";
+import { UNLESS_SHARED } from "../../release/deliveryAdvice";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -91,6 +92,7 @@ export async function refuseRaft(ctx: StepContext): Promise<boolean> {
     throw new Refused(
       "the Helm values for Raft were applied again, because Git still has them. Suspend whatever applies them, and revert the change in Git",
       "I1",
+      UNLESS_SHARED,
     );
   }
   return release.suspended;

@@ -8,12 +8,13 @@ import { checks } from "../../../components/gate/checks/checks";
 import { haSteps, storeSteps } from "../../../components/gate/checks/storage/storeRemedies";
 import type { ClusterState } from "../../../components/gate/read/clusterState";
 import { storePlace } from "../../../components/gate/read/storage/readDataVolume";
-import { HA_MODE, type Values } from "./changes";
+import { HA_MODE, RAFT, type Values } from "./changes";
 import { enlargeTemplates } from "../../../components/gate/checks/storage/claimSizeCheck";
 import { editsBetween } from "../../../components/release/edits/edit";
 import { judgeEdits } from "../../../components/release/edits/lostEdits";
 import { fluxRelease } from "../../../components/release/flux/helmRelease";
 import { contentOf } from "../../../components/release/record/manifestObjects";
+import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage";
 
 export interface PrintedRemedy {
   /** The file that prints the values, relative to components/gate. */
@@ -90,6 +91,14 @@ export const PRINTED: readonly PrintedRemedy[] = [
     title: "standalone-on-raft",
     remedy: (config, state) => haSteps({ joins: [], registration: false }, config, state),
     affects: HA_MODE,
+  },
+  {
+    file: "diagnosis/keepFileStorage",
+    title: "values-match-store",
+    remedy: (config) => keepFileStorage({ ...config, delivery: "helm" }),
+    given: { ...RAFT, "server.standalone.enabled": false, "server.ha.raft.setNodeId": true },
+    affects:
+      /^-\.(?:Service\/openbao-(?:active|standby)|PodDisruptionBudget|Role)|^.\.(?:ConfigMap|Ingress.*service\.name)|^-.*env\[BAO_RAFT_NODE_ID\]/,
   },
   {
     file: "availability/protectClients",

@@ -164,7 +164,13 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => [
       "Do not restart the pod. The migration changes these values itself.",
-      ...revertChange(state, config),
+      ...revertChange(
+        state,
+        config,
+        state &&
+          valueOr(state.release, undefined)?.mode === "raft" &&
+          server0(state)?.seal.storageType === "file",
+      ),
     ],
   },
   {

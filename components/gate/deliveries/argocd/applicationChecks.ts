@@ -14,6 +14,7 @@ import {
   type Check,
   type Judgement,
 } from "../../checks/check";
+import { UNLESS_SHARED } from "../../../release/deliveryAdvice";
 
 /**
  * Checks that this program can pause the Argo CD Application, and apply values through it. They run from the first
@@ -86,7 +87,7 @@ export const applicationChecks: readonly Check[] = [
             )
           : fail(`${name} reports ${error}`, expected, "Remove the cause of that error."),
     ),
-    remedy: `Review the Application's diff in Argo CD. If it selects Raft, revert that commit. Otherwise sync it. ${PERMANENT_DIFF_ADVICE}`,
+    remedy: `Review the Application's diff in Argo CD. Sync it, unless it selects Raft. In that case, revert that commit. ${UNLESS_SHARED} ${PERMANENT_DIFF_ADVICE}`,
   },
   // See argo-cd.readthedocs.io, sync windows.
   {

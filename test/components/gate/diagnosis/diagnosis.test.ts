@@ -360,7 +360,8 @@ describe("the diagnosis", () => {
   it("names no Helm command to a user of Flux or of another tool", async () => {
     for (const delivery of ["flux", "external"]) {
       const { diagnosis } = await reportOf(rendered(standaloneFixture(), { storage: "raft" }), { delivery });
-      assert.deepEqual(commandsOf(diagnosis.remedy), [{ tool: "own", verb: "status", args: [] }]);
+      const tools = commandsOf(diagnosis.remedy).map(({ tool }) => tool);
+      assert.deepEqual(tools, delivery === "flux" ? ["kubectl", "kubectl", "own"] : ["own"]);
       assert.equal(JSON.stringify(diagnosis.remedy).includes("HelmRelease"), delivery === "flux");
     }
   });

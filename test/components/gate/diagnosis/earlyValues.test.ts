@@ -25,10 +25,10 @@ describe("Helm values for Raft that are applied while the old server runs", () =
       [...UNTIL_BACKUP, ["pause", "done"], ["ask-raft-values", "refused"]],
     ],
   ] as const)
-    it(`are refused ${when}, with the label and the revert as the only cure`, async () => {
+    it(`are refused ${when}, with the label and a return to file storage as the only cure`, async () => {
       const { text, findings, commands, problems } = await shown(early(entries), EXTERNAL);
       assert.match(text, /there is a problem: clients of Service openbao-active, .* do NOT reach openbao-0/);
-      assert.match(text, /DO NOT RESTART THE POD.*applied too early.*Revert the change/);
+      assert.match(text, /DO NOT RESTART THE POD.*applied too early.*only for this cluster/);
       assert.deepEqual([commands, problems], [[LABEL, STATUS], 1]);
       assert.doesNotMatch(findings, /delete pod|HelmRelease/);
     });

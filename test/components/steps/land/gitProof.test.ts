@@ -11,6 +11,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext";
 import { remedyText } from "../../../../components/config/remedy";
 import { PLACE } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { UNLESS_SHARED } from "../../../../components/release/deliveryAdvice";
 
 const OWNED: HelmRelease = { metadata: { labels: { "kustomize.toolkit.fluxcd.io/name": "infra" } } };
 
@@ -62,6 +63,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     assert.deepEqual(await proof(), {
       standalone: false,
       why: "branch main has the values for Raft, which the next upgrade of the release would apply. Revert that first",
+      remedy: UNLESS_SHARED,
     });
   });
 

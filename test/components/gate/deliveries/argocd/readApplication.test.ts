@@ -11,8 +11,8 @@ const findings = async (fixture: ReturnType<typeof argocdSource>) =>
   (await gateFindings(fixture, { delivery: "argocd" })).replace(/\s+/g, " ");
 
 describe("a server config that selects another storage, with delivery argocd", () => {
-  it("is reverted in Git if the Application is not paused", async () => {
-    assert.match(await findings(withRaftValues(argocdSource())), /Revert the change in Git/);
+  it("is overridden in Git if the Application is not paused", async () => {
+    assert.match(await findings(withRaftValues(argocdSource())), /only this cluster's Application reads/);
   });
 
   const OWN = ownOperation({ resources: [], syncOptions: [], dryRun: true }, "id");
@@ -44,6 +44,6 @@ describe("a server config that selects another storage, with delivery argocd", (
       fixture.kube.patch(APPLICATION, { spec: { syncPolicy: { automated: null } }, ...change });
       const shown = await findings(fixture);
       assert.match(shown, new RegExp(`- server: .*${cause}.*Pause the Application again.* repair`));
-      assert.doesNotMatch(shown, /Revert the change in Git/);
+      assert.doesNotMatch(shown, /only this cluster's Application reads/);
     });
 });

@@ -1,0 +1,110 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import { readStatus } from "../../../../components/cli/statusCommand";
+import { modeOf, raftValues } from "../../../../components/chart/modes";
+import { keepFileStorage } from "../../../../components/gate/diagnosis/keepFileStorage";
+import { merged } from "../../../../components/release/values/mergeValues";
+import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import { externalSource } from "../../../support/fixtures/externalFixture";
+import {
+  addPod,
+  configOf,
+  helmFixture,
+  RELEASE,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
+import { empty, rendered } from "../../../support/fixtures/sickServers";
+import { DELETE, OLD, rollBackTo, shown, STATUS, updated } from "../../../support/fixtures/updatedServers";
+
+const FLUX_RESCUE = [
+  "kubectl -n openbao annotate helmrelease openbao kustomize.toolkit.fluxcd.io/reconcile=disabled --overwrite",
+  "kubectl -n openbao patch helmrelease openbao --type=merge --patch-file file-storage.yaml",
+  STATUS,
+];
+const DELIVERIES = [
+  ["flux", standaloneFixture, FLUX_RESCUE, /an overlay that only this cluster reads/],
+  ["helm", helmFixture, rollBackTo(1), /every upgrade of this cluster passes last/],
+  ["argocd", argocdSource, [STATUS], /only this cluster's Application reads/],
+  ["external", externalSource, [STATUS], /reads them last, and only for this cluster/],
+] as const;
+
+const withSharedValues = (fixture: GateFixture, tag = "2.4.0") => updated(fixture, OLD, [tag, "raft"]);
+
+function withEmptyFollower(fixture: GateFixture): GateFixture {
+  addPod(fixture, 1);
+  const first = fixture.servers["openbao-0"]!;
+  const seal = { ...first.seal, initialized: false, sealed: true, t: 0, n: 0, storage_type: "raft" };
+  fixture.servers["openbao-1"] = { ...first, health: 501, seal };
+  return fixture;
+}
+
+function snippetFor(settings: object): Record<string, unknown> {
+  const parts = keepFileStorage(configOf({ ...settings }));
+  const lines = parts.flatMap((part) => (typeof part !== "string" && "snippet" in part ? part.snippet : []));
+  return parse(lines.join("\n")) as Record<string, unknown>;
+}
+
+describe("a server that has got the Helm values for Raft from a migrated cluster", () => {
+  for (const [delivery, source, expected, place] of DELIVERIES)
+    for (const state of ["breaks-on-restart", "empty"])
+      it(`gets a remedy for its own cluster (${delivery}, ${state})`, async () => {
+        const fixture = withSharedValues(source());
+        const seen = await shown(state === "empty" ? empty(fixture, "raft") : fixture, { delivery });
+        assert.deepEqual([seen.state, seen.commands], [state, expected]);
+        for (const text of [seen.text, seen.findings.replace(/\s+/g, " ")]) {
+          assert.match(text, /Revert the change at its source only if no migrated cluster reads/);
+          assert.equal(text.match(/Revert/g)?.length, 1);
+          assert.match(text, place);
+          assert.match(text, /add it from Git's history/);
+        }
+      });
+
+  it("gets values that select standalone mode after the shared ones", () => {
+    assert.equal(modeOf(merged(raftValues("", 3), snippetFor({ delivery: "helm" }))), "standalone");
+  });
+
+  it("gets a patch that names its HelmRelease, with the values below a wrapper chart's key", () => {
+    assert.deepEqual(snippetFor({ delivery: "flux", helmRelease: { name: "123", dependency: "bao" } }), {
+      apiVersion: "helm.toolkit.fluxcd.io/v2",
+      kind: "HelmRelease",
+      metadata: { name: "123" },
+      spec: { values: { bao: snippetFor({ delivery: "helm" }) } },
+    });
+  });
+
+  it("pins the version only for its own cluster, if the migrated one has gone on to 2.7", async () => {
+    const { text } = await shown(withSharedValues(standaloneFixture(), "2.7.3"), { delivery: "flux" });
+    assert.match(text, /For this cluster only, also pin .*server.image.tag to "2.4.0"/);
+    assert.doesNotMatch(text, /In Git, for HelmRelease/);
+  });
+
+  it("is upgraded with the override if Helm's history has no revision on file storage", async () => {
+    const { text, commands } = await shown(updated(helmFixture(), ["2.4.0", "raft"]));
+    assert.match(text, /a Helm rollback does not help. Upgrade the release now.*passes last/);
+    assert.deepEqual(commands, [STATUS]);
+  });
+
+  it("gets the same remedy from the preview if Flux has not applied the values yet", async () => {
+    const fixture = rendered(standaloneFixture()).patch(RELEASE, { spec: { values: raftValues("", 3) } });
+    const { findings } = await shown(fixture, { delivery: "flux" });
+    assert.match(findings, /values-match-store[^]*--patch-file file-storage\.yaml/);
+  });
+
+  it("is not told to patch a HelmRelease that the cutover has paused", async () => {
+    const fixture = withJournal(withSharedValues(standaloneFixture()), [...UNTIL_BACKUP, ["pause", "done"]]);
+    assert.deepEqual((await shown(fixture, { delivery: "flux" })).commands, [STATUS]);
+  });
+
+  it("has its empty pod replaced after the remedy, although an empty follower still runs", async () => {
+    const fixture = withEmptyFollower(empty(rendered(helmFixture()), "raft"));
+    assert.deepEqual((await shown(fixture)).commands, [DELETE]);
+  });
+
+  it("gets no advice for Raft after the remedy, although an empty follower still runs", async () => {
+    const { access } = withEmptyFollower(rendered(helmFixture()));
+    const { diagnosis, staleReads } = await readStatus(configOf({ delivery: "helm" }), access, "prod");
+    assert.deepEqual([diagnosis.state, diagnosis.remedy, staleReads], ["available", [], undefined]);
+  });
+});
