@@ -3,7 +3,7 @@ import { listAt, textAt } from "../../components/cluster/fields";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { applicationsIn, ARGO_NAMESPACE, REFRESH } from "../objects/gitOps";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { isRefreshRequested, type Application } from "../standins/argoCd/argoCd";
 
 export const SERVER_APPLICATION = "openbao";
@@ -49,7 +49,7 @@ function application(name: string, { namespace, destination }: Namespaces, spec:
   return {
     apiVersion: "argoproj.io/v1alpha1",
     kind: "Application",
-    metadata: { name, namespace, labels: { [OWNED_LABEL]: "true" } },
+    metadata: { name, namespace, labels: OWN_LABELS },
     spec: {
       project: "default",
       destination: { namespace: destination, server: "https://kubernetes.default.svc" },

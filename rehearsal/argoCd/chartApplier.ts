@@ -5,6 +5,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import { merged } from "../../components/release/values/mergeValues";
 import type { Log } from "../cluster/run";
 import { APPLICATIONS, ARGO_NAMESPACE } from "../objects/gitOps";
+import { isCreatedByRehearsal } from "../objects/namespaces";
 import { listIfKnown } from "../objects/requests";
 import { rehearsesWithArgoCd, type RehearsalOptions } from "../options/options";
 import { removeApplications } from "../source/removeApplications";
@@ -46,7 +47,8 @@ interface Parts {
 
 /**
  * Chooses who applies the chart, and starts Argo CD if the rehearsal needs its own.
- * @throws Error for `--delivery argocd` on a cluster that already has Argo CD
+ * @throws Error for `--delivery argocd` on a cluster that already has Argo CD, or if somebody else's
+ * Application has the name that the rehearsal needs
  */
 export async function chartApplier(
   kube: KubeClient,
@@ -56,6 +58,11 @@ export async function chartApplier(
   const stop = () => Promise.resolve();
   const byHelm = { apply: helmApplier(parts.chart.charts), stop };
   if (!rehearsesWithArgoCd({ delivery })) return byHelm;
+  const existing = await kube.find(APPLICATION);
+  if (existing !== undefined && !isCreatedByRehearsal(existing))
+    throw new Error(
+      `the Application ${ARGO_NAMESPACE}/${SERVER_APPLICATION} exists, and has no mark that a rehearsal created it, so it was left as it is. The rehearsal needs this name: select another cluster with --context`,
+    );
   if (!(await hasRealPart(kube, "applications.argoproj.io")))
     return delivery === "external" && context !== undefined
       ? byHelm

@@ -8,7 +8,7 @@ import { delimiter, dirname } from "node:path";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { plainEnvironment, tryRun, type Log } from "../cluster/run";
-import { OWNED_LABEL } from "../objects/namespaces";
+import { OWN_LABELS } from "../objects/namespaces";
 import { ignoreStatus } from "../objects/requests";
 import { ArgoCdStandIn, DEFINITIONS_FOLDER } from "../standins/argoCd/argoCd";
 import { installCrds } from "../standins/crds/installCrds";
@@ -96,7 +96,7 @@ function apiServerOf({ config }: KubeClient): ProcessSettings["apiServer"] {
 
 /** Returns the objects without which Argo CD does not start or sync, each with the path of its collection. */
 function settingsObjects(namespace: string): [string, object][] {
-  const labels = { [OWNED_LABEL]: "true", "app.kubernetes.io/part-of": "argocd" };
+  const labels = { ...OWN_LABELS, "app.kubernetes.io/part-of": "argocd" };
   const core = `/api/v1/namespaces/${namespace}`;
   return [
     ["/api/v1/namespaces", { metadata: { name: namespace, labels } }],

@@ -5,7 +5,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { releasesPath } from "../../components/release/flux/fluxFacts";
 import { sourceRelease, type SourceVariant } from "../source/platformFiles";
-import { SOURCE_NAMESPACE, OWNED_LABEL } from "../objects/namespaces";
+import { SOURCE_NAMESPACE, OWN_LABELS } from "../objects/namespaces";
 import { toolPath } from "../tools/tools";
 import { packCharts } from "../standins/gitServer/chartMirror";
 import { crdFolder, startFluxControllers, type ControllerName } from "./controllers";
@@ -162,7 +162,7 @@ export async function installDefinitions(kube: KubeClient, folder: string): Prom
   for (const file of readdirSync(folder).filter((one) => one.endsWith(".yaml"))) {
     const read = parse(readFileSync(join(folder, file), "utf8")) as Definition;
     const name = read.metadata?.name ?? "";
-    const labels = { ...read.metadata?.labels, [OWNED_LABEL]: "true" };
+    const labels = { ...read.metadata?.labels, ...OWN_LABELS };
     const wanted = { ...read, metadata: { ...read.metadata, labels } };
     const existing = await kube.find<Definition>(`${PATH}/${name}`);
     if (existing === undefined) await kube.create(PATH, wanted);

@@ -1,5 +1,5 @@
 import type { KubeObject } from "../../components/cluster/kubeObject";
-import { OWNED_LABEL } from "../objects/namespaces";
+import { OWN_LABELS } from "../objects/namespaces";
 import { MAIN } from "./reviewedRepository";
 import { FLUX_NAMESPACE, SOURCE, KUSTOMIZATIONS } from "../objects/gitOps";
 
@@ -30,7 +30,7 @@ export function fluxObjects(server: string, repository: string): Placed[] {
       object: {
         apiVersion: "v1",
         kind: "Namespace",
-        metadata: { name: namespace, labels: { [OWNED_LABEL]: "true" } },
+        metadata: { name: namespace, labels: OWN_LABELS },
       },
     },
     of(SOURCE, "source.toolkit.fluxcd.io/v1", "GitRepository", {
@@ -60,7 +60,7 @@ export function fluxObjects(server: string, repository: string): Placed[] {
 function ownerPatch(server: string): object[] {
   const mirror = [{ op: "replace", path: "/spec/url", value: `${server}/charts` }];
   return [
-    { op: "add", path: "/spec/commonMetadata", value: { labels: { [OWNED_LABEL]: "true" } } },
+    { op: "add", path: "/spec/commonMetadata", value: { labels: OWN_LABELS } },
     {
       op: "add",
       path: "/spec/patches",

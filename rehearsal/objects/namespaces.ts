@@ -4,6 +4,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import { listAt, nameOf, textAt } from "../../components/cluster/fields";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath, statefulSetsPath } from "../../components/cluster/paths";
+import { docsPath } from "../../components/config/commands";
 import type { SourceNames } from "./names";
 import { ignoreStatus, listIfKnown } from "./requests";
 import { scale } from "../../components/server/podControl";
@@ -25,9 +26,17 @@ export async function serviceAddress(
   const service = await kube.get<Service>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/services/${name}`);
   return `${name}.${SOURCE_NAMESPACE}.svc:${service.spec?.ports?.[0]?.port ?? 8200}`;
 }
-/** The label on what the rehearsal created. The rehearsal removes only namespaces that have this label. */
-export const OWNED_LABEL = REHEARSAL_LABEL;
 
+/** The label that permits a deletion. Only the rehearsal sets it, when it creates the object. Users set REHEARSAL_LABEL too. */
+const CREATED_LABEL = "openbao-raft-migration/created-by-rehearsal";
+/** The labels of what the rehearsal creates. */
+export const OWN_LABELS = { [REHEARSAL_LABEL]: "true", [CREATED_LABEL]: "true" } as const;
+
+export function isCreatedByRehearsal(object: KubeObject | undefined): boolean {
+  return object?.metadata?.labels?.[CREATED_LABEL] === "true";
+}
+
+const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 const GONE_SECONDS = 240;
 const BINDINGS = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings";
 
@@ -58,27 +67,33 @@ export function collectionOf(object: KubeObject): string {
  * @throws Error for a namespace that the rehearsal did not create, or if something still exists after 240 s
  */
 export async function removeNamespaces(kube: KubeClient, names: readonly string[]): Promise<void> {
-  for (const name of names) await refuseForeign(kube, name);
-  for (const name of names) await deletePods(kube, name);
-  await removeRelease(kube);
-  for (const name of names) await setReclaimPolicy(kube, name, "Delete");
-  for (const name of names) await ignoreStatus(404, kube.remove(`/api/v1/namespaces/${name}`));
-  for (const name of names) {
+  const existing: string[] = [];
+  for (const name of names) if ((await refuseForeign(kube, name)) !== undefined) existing.push(name);
+  for (const name of existing) await deletePods(kube, name);
+  if (existing.includes(SOURCE_NAMESPACE)) await removeRelease(kube);
+  const volumes: string[] = [];
+  for (const name of existing) volumes.push(...(await setReclaimPolicy(kube, name, "Delete")));
+  for (const name of existing) await ignoreStatus(404, kube.remove(`/api/v1/namespaces/${name}`));
+  for (const name of existing) {
     await kube.waitFor("/api/v1/namespaces", name, (seen) => seen === undefined, {
       what: `namespace ${name} to be gone`,
       timeoutSeconds: GONE_SECONDS,
     });
   }
-  await waitForVolumesGone(kube);
+  await waitForVolumesGone(kube, volumes);
 }
 
 /** @throws Error if the namespace `name` exists and the rehearsal did not create it */
 export async function refuseForeign(kube: KubeClient, name: string): Promise<KubeObject | undefined> {
   const namespace = await kube.find(`/api/v1/namespaces/${name}`);
-  if (namespace !== undefined && namespace.metadata?.labels?.[OWNED_LABEL] === undefined) {
+  if (namespace !== undefined && !isCreatedByRehearsal(namespace)) {
+    const mayBeOlder = namespace.metadata?.labels?.[REHEARSAL_LABEL] !== undefined;
     throw new Error(
-      `namespace "${name}" exists without the label "${OWNED_LABEL}", so the rehearsal did not create it; ` +
-        "the rehearsal needs a cluster of its own: select another cluster with KUBECONFIG or --context",
+      `namespace "${name}" exists, and has no mark that a rehearsal created it, so it was left as it is. ` +
+        "The rehearsal needs this name: select another cluster with --context" +
+        (mayBeOlder
+          ? `. The label ${REHEARSAL_LABEL} permits no deletion. If a rehearsal of release 1.4.0 or older has left this namespace, see ${docsPath("rehearsal.md#what-it-deletes")}`
+          : ""),
     );
   }
   return namespace;
@@ -118,44 +133,53 @@ async function removeRelease(kube: KubeClient): Promise<void> {
   await removeReleases(kube);
   // Deleting a suspended HelmRelease or an Argo CD Application uninstalls nothing. The chart's
   // ClusterRoleBinding is not removed with the namespace, so delete it here.
+  const namespace = await kube.find(`/api/v1/namespaces/${SOURCE_NAMESPACE}`);
   const labelSelector = "app.kubernetes.io/name=openbao";
   for (const binding of await kube.list<KubeObject>(BINDINGS, { labelSelector })) {
     const [subject] = listAt(binding, "subjects");
-    if (textAt(subject, "namespace") === SOURCE_NAMESPACE)
+    if (textAt(subject, "namespace") === SOURCE_NAMESPACE && isCreatedSince(binding, namespace))
       await ignoreStatus(404, kube.remove(`${BINDINGS}/${nameOf(binding)}`));
   }
 }
 
-async function waitForVolumesGone(kube: KubeClient): Promise<void> {
+async function waitForVolumesGone(kube: KubeClient, volumes: readonly string[]): Promise<void> {
   const end = Date.now() + GONE_SECONDS * 1000;
   for (;;) {
-    const volumes = await kube.list<Volume>(VOLUMES);
-    const left = volumes.filter(({ spec }) => spec?.claimRef?.namespace === SOURCE_NAMESPACE);
+    const left = (await kube.list<Volume>(VOLUMES)).filter((volume) => volumes.includes(nameOf(volume)));
     if (left.length === 0) return;
     if (Date.now() > end) {
       const names = left.map(({ metadata }) => metadata?.name).join(", ");
-      throw new Error(
-        `waited ${GONE_SECONDS} s for the volumes of ${SOURCE_NAMESPACE} to be gone; left: ${names}`,
-      );
+      throw new Error(`waited ${GONE_SECONDS} s for the rehearsal's volumes to be gone; left: ${names}`);
     }
     await delay(500);
   }
 }
 
 /**
- * Sets the reclaim policy of the volumes that are claimed in a namespace. The source server's volumes get
- * Retain, which the migration's preflight check reclaim-policy requires of every user. They get Delete again
- * before the source is removed.
+ * Sets the reclaim policy of a namespace's volumes. The source server's volumes get Retain, which the migration's
+ * preflight check reclaim-policy requires of every user. They get Delete again before the source is removed, but only
+ * if they were provisioned for this namespace, and not by hand or for an earlier namespace of the same name.
+ * @returns the names of the volumes
  */
 export async function setReclaimPolicy(
   kube: KubeClient,
   namespace: string,
   policy: "Retain" | "Delete",
-): Promise<void> {
-  for (const { metadata, spec } of await kube.list<Volume>(VOLUMES)) {
-    if (spec?.claimRef?.namespace !== namespace) continue;
-    await kube.mergePatch(`${VOLUMES}/${metadata?.name}`, {
-      spec: { persistentVolumeReclaimPolicy: policy },
-    });
-  }
+): Promise<string[]> {
+  const owner = await kube.find(`/api/v1/namespaces/${namespace}`);
+  const isProvisioned = (volume: Volume): boolean =>
+    volume.metadata?.annotations?.[PROVISIONED_BY] !== undefined && isCreatedSince(volume, owner);
+  const names = (await kube.list<Volume>(VOLUMES))
+    .filter(({ spec }) => spec?.claimRef?.namespace === namespace)
+    .filter((volume) => policy === "Retain" || isProvisioned(volume))
+    .map(nameOf);
+  for (const name of names)
+    await kube.mergePatch(`${VOLUMES}/${name}`, { spec: { persistentVolumeReclaimPolicy: policy } });
+  return names;
+}
+
+function isCreatedSince(object: KubeObject, namespace: KubeObject | undefined): boolean {
+  const timeOf = (one: KubeObject | undefined): number =>
+    new Date(one?.metadata?.creationTimestamp ?? NaN).getTime();
+  return timeOf(object) >= timeOf(namespace);
 }

@@ -2,8 +2,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { kubeClient, loadKubeConfig } from "../../components/cluster/kubeClient";
 import type { KubeConfig } from "../../components/cluster/kubernetesLibrary";
-import { LOAD_NAMESPACE } from "../objects/clientObjects";
-import { refuseForeign, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { refuseForeign } from "../objects/namespaces";
+import { SOURCE_NAMESPACES } from "../source/install";
 
 interface Named {
   readonly name: string;
@@ -46,5 +46,5 @@ export async function useOwnCluster(context: string, runDir: string): Promise<vo
   const file = join(runDir, "kubeconfig");
   writeOneContext(config, file);
   process.env["KUBECONFIG"] = file;
-  for (const name of [SOURCE_NAMESPACE, LOAD_NAMESPACE]) await refuseForeign(kubeClient(config), name);
+  for (const name of SOURCE_NAMESPACES) await refuseForeign(kubeClient(config), name);
 }

@@ -3,7 +3,7 @@ import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import { KEY_SECRET } from "../objects/names";
 import { hasKeysOutside, isAutoUnseal, shareKeys, type SourceSeal } from "../options/seal";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { waitUntilActive } from "./sourceServer";
 
 /** The API path of the Secret that stores the unseal keys and the token. */
@@ -26,7 +26,7 @@ export async function initialise(kube: KubeClient, bao: OpenBao, seal: SourceSea
   const storesKeysInSecret = !hasKeysOutside(seal);
   // OpenBao returns the keys only once, so first check with a dry run that the Secret for them is writable.
   if (storesKeysInSecret)
-    await kube.mergePatch(KEYS_PATH, { metadata: { labels: { [OWNED_LABEL]: "true" } } }, { dryRun: "All" });
+    await kube.mergePatch(KEYS_PATH, { metadata: { labels: OWN_LABELS } }, { dryRun: "All" });
   const reply = await init(bao, seal);
   const shares = shareKeys(seal).map((name, at) => [name, reply.shares[at] ?? ""]);
   const stringData = { ...Object.fromEntries(shares), [KEY_SECRET.rootToken]: reply.rootToken };

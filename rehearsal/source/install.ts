@@ -16,7 +16,7 @@ import { PLATFORM_TREE, platformObjects, sourceRelease, type SourceVariant } fro
 import {
   setReclaimPolicy,
   collectionOf,
-  OWNED_LABEL,
+  OWN_LABELS,
   refuseForeign,
   removeNamespaces,
   SOURCE_NAMESPACE,
@@ -183,9 +183,11 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
 /**
  * Removes the source server, the client load, their volumes and the Flux objects that manage them, and waits
  * until all are gone.
+ * @throws Error, before any change, if the rehearsal did not create one of the namespaces
  */
 export async function removeSource(options: { readonly kube?: KubeClient } = {}): Promise<void> {
   const kube = options.kube ?? kubeClient(loadKubeConfig());
+  for (const name of SOURCE_NAMESPACES) await refuseForeign(kube, name);
   await removeFlux(kube);
   await removeApplications(kube);
   await removeNamespaces(kube, SOURCE_NAMESPACES);
@@ -225,11 +227,11 @@ async function applyObjects(
   log: (line: string) => void,
 ): Promise<void> {
   const [namespace, ...rest] = platformObjects(PLATFORM_TREE, variant);
-  const labels = { ...namespace!.metadata?.labels, [OWNED_LABEL]: "true" };
+  const labels = { ...namespace!.metadata?.labels, ...OWN_LABELS };
   const home: KubeObject = {
     apiVersion: "v1",
     kind: "Namespace",
-    metadata: { name: sourceRelease(variant).namespace, labels: { [OWNED_LABEL]: "true" } },
+    metadata: { name: sourceRelease(variant).namespace, labels: OWN_LABELS },
   };
   const all: KubeObject[] = [
     { ...namespace, metadata: { ...namespace!.metadata, labels } },

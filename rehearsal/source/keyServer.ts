@@ -5,7 +5,7 @@ import { podsPath } from "../../components/cluster/paths";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { baoSession } from "./baoSession";
 import { KEY_SERVER } from "../objects/names";
-import { OWNED_LABEL } from "../objects/namespaces";
+import { OWN_LABELS } from "../objects/namespaces";
 import { waitUntilActive, isReady, type Pod } from "./sourceServer";
 import { openBaoInPod } from "../cluster/servers";
 
@@ -89,7 +89,7 @@ export async function transitKey(bao: OpenBao): Promise<string> {
 function objects(image: string): [collection: string, object: KubeObject & Record<string, unknown>][] {
   const metadata = { name, namespace };
   const app = { app: name };
-  const labels = { [OWNED_LABEL]: "true", "pod-security.kubernetes.io/enforce": "baseline" };
+  const labels = { ...OWN_LABELS, "pod-security.kubernetes.io/enforce": "baseline" };
   const stringData = { key: newKey(), "server.hcl": CONFIG };
   const ports = [{ port: 6443, targetPort: 6443 }];
   return [

@@ -1,6 +1,7 @@
+import { nameOf } from "../../components/cluster/fields";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import { APPLICATIONS } from "../objects/gitOps";
-import { OWNED_LABEL } from "../objects/namespaces";
+import { isCreatedByRehearsal } from "../objects/namespaces";
 import { ignoreStatus, listIfKnown } from "../objects/requests";
 
 /**
@@ -8,7 +9,7 @@ import { ignoreStatus, listIfKnown } from "../objects/requests";
  * preflight checks of a later rehearsal with Flux or Helm would conclude that Argo CD reverts its changes.
  */
 export async function removeApplications(kube: KubeClient): Promise<void> {
-  for (const { metadata } of await listIfKnown(kube, APPLICATIONS))
-    if (metadata?.labels?.[OWNED_LABEL] !== undefined)
-      await ignoreStatus(404, kube.remove(`${APPLICATIONS}/${metadata.name}`));
+  for (const application of await listIfKnown(kube, APPLICATIONS))
+    if (isCreatedByRehearsal(application))
+      await ignoreStatus(404, kube.remove(`${APPLICATIONS}/${nameOf(application)}`));
 }

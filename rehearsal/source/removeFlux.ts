@@ -1,5 +1,5 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
-import { OWNED_LABEL, removeReleases, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { isCreatedByRehearsal, removeReleases, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { FLUX_NAMESPACE, KUSTOMIZATIONS, SOURCE } from "../objects/gitOps";
 import { ignoreStatus, listIfKnown } from "../objects/requests";
 
@@ -13,7 +13,7 @@ const SOURCES = `/apis/source.toolkit.fluxcd.io/v1/namespaces/${SOURCE_NAMESPACE
  */
 export async function removeFlux(kube: KubeClient): Promise<void> {
   const namespace = await kube.find(`/api/v1/namespaces/${FLUX_NAMESPACE}`);
-  if (namespace?.metadata?.labels?.[OWNED_LABEL] === undefined) return;
+  if (!isCreatedByRehearsal(namespace)) return;
   for (const collection of [KUSTOMIZATIONS, SOURCE]) {
     for (const object of await listIfKnown(kube, collection)) {
       await removeAtOnce(kube, `${collection}/${object.metadata?.name}`);

@@ -11,7 +11,7 @@ import { toolPath } from "../tools/tools";
 import type { BaoSession } from "./baoSession";
 import { IDENTITY_ROLE } from "./identityTokens";
 import { firstPod, type SourceNames } from "../objects/names";
-import { collectionOf, OWNED_LABEL, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { collectionOf, OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
 import { secret } from "./sourceSecrets";
 
 const COMMAND_SECONDS = 120;
@@ -79,7 +79,7 @@ export async function documentedToken([program, ...args]: Shell, rootToken: stri
  * source server.
  */
 export async function makeLoadNamespace(kube: KubeClient): Promise<void> {
-  const labels = { [OWNED_LABEL]: "true", "pod-security.kubernetes.io/enforce": "baseline" };
+  const labels = { ...OWN_LABELS, "pod-security.kubernetes.io/enforce": "baseline" };
   await kube.create<KubeObject>("/api/v1/namespaces", {
     apiVersion: "v1",
     kind: "Namespace",

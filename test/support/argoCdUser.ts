@@ -20,7 +20,8 @@ import { withServer } from "../../rehearsal/cluster/servers";
 import { readLoadLog, startLoad, type RunningLoad } from "../../rehearsal/load/clientLoad";
 import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged";
 import { APPLICATIONS } from "../../rehearsal/objects/gitOps";
-import { OWNED_LABEL, SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
+import { REHEARSAL_LABEL } from "../../components/run/evidence/rehearsalLabel";
+import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { parseOptions } from "../../rehearsal/options/parseOptions";
 import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
 import { installSource, removeSource } from "../../rehearsal/source/install";
@@ -47,7 +48,6 @@ export class ArgoCdUser {
   kube!: KubeClient;
   applier!: ChartApplier;
   load!: RunningLoad;
-  private isUnlabelled = false;
 
   async setUp(): Promise<void> {
     mkdirSync(this.project, { recursive: true, mode: 0o700 });
@@ -70,13 +70,13 @@ export class ArgoCdUser {
     npm("install", "--prefer-offline", "--no-audit", `./${npm("pack", "--silent", PROJECT_ROOT).trim()}`);
     this.load = await startLoad(this.folder, { kube, intervalMs: 250 });
     // A production stack refuses a namespace that is labelled as a rehearsal.
-    await this.labelAsRehearsal(null);
-    this.isUnlabelled = true;
+    await kube.mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
+      metadata: { labels: { [REHEARSAL_LABEL]: null } },
+    });
   }
 
   async tearDown(): Promise<void> {
     await this.applier?.stop();
-    if (this.isUnlabelled) await this.labelAsRehearsal("true");
     await removeSource({ kube: this.kube });
   }
 
@@ -165,12 +165,6 @@ export class ArgoCdUser {
     console.log(`${found.checked} acknowledged writes were checked`);
     assert.ok(found.checked > 0);
     assert.deepEqual([...found.lost, ...found.wrong], []);
-  }
-
-  private async labelAsRehearsal(value: string | null): Promise<void> {
-    await this.kube.mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
-      metadata: { labels: { [OWNED_LABEL]: value } },
-    });
   }
 
   async run(program: string, ...words: string[]): Promise<PulumiRun> {

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ApiextensionsV1Api, KubeConfig, V1CustomResourceDefinition } from "@kubernetes/client-node";
 import type { KubeClient } from "../../../components/cluster/kubeClient";
-import { OWNED_LABEL } from "../../objects/namespaces";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
+import { OWN_LABELS } from "../../objects/namespaces";
 
 const establishedMs = 20_000;
 const pollMs = 100;
@@ -27,7 +28,7 @@ export async function installCrds(config: KubeConfig, folder = __dirname): Promi
     // property names that the client expects.
     const body = loadYaml<V1CustomResourceDefinition>(readFileSync(join(folder, file), "utf8"));
     const name = body.metadata?.name ?? "";
-    body.metadata = { ...body.metadata, labels: { ...body.metadata?.labels, [OWNED_LABEL]: "true" } };
+    body.metadata = { ...body.metadata, labels: { ...body.metadata?.labels, ...OWN_LABELS } };
     try {
       await api.createCustomResourceDefinition({ body });
       created.push(name);
@@ -45,7 +46,8 @@ export async function installCrds(config: KubeConfig, folder = __dirname): Promi
  */
 export async function hasRealPart(kube: KubeClient, definition: string): Promise<boolean> {
   const found = await kube.find(`${DEFINITIONS}/${definition}`);
-  return found !== undefined && found.metadata?.labels?.[OWNED_LABEL] === undefined;
+  // Release 1.4.0 and older gave their definitions only this label.
+  return found !== undefined && found.metadata?.labels?.[REHEARSAL_LABEL] === undefined;
 }
 
 async function waitUntilEstablished(api: ApiextensionsV1Api, name: string): Promise<void> {

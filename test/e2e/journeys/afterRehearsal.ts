@@ -82,9 +82,9 @@ function productionStack(rehearsed: () => RehearsedRun): void {
   let controller: RunningHelmController | undefined;
   let prod: PulumiStack;
   let watch: LeakWatch;
-  const mark = (value: "true" | null) =>
+  const removeLabel = () =>
     kubeClient(loadKubeConfig()).mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
-      metadata: { labels: { [REHEARSAL_LABEL]: value } },
+      metadata: { labels: { [REHEARSAL_LABEL]: null } },
     });
   /** The preview, with its wrapped findings joined again. */
   const run = async (more: Readonly<Record<string, unknown>>) => {
@@ -112,12 +112,11 @@ function productionStack(rehearsed: () => RehearsedRun): void {
       log: console.log,
     });
   });
-  // The next rehearsal removes only a namespace that has the mark.
-  after(() => mark("true").finally(() => controller?.stop()));
+  after(() => controller?.stop());
 
-  it("is refused in a namespace that is labelled as a rehearsal, until the mark is removed", async () => {
+  it("is refused in a namespace that is labelled as a rehearsal, until the label is removed", async () => {
     const { code, output } = await run({});
-    await mark(null);
+    await removeLabel();
     assert.notEqual(code, 0);
     assert.match(output, /stack-target: namespace "openbao" is labelled as a rehearsal/);
   });

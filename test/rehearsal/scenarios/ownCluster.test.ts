@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
 import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds";
 import { writeOneContext } from "../../../rehearsal/scenarios/ownCluster";
-import { OWNED_LABEL } from "../../../rehearsal/objects/namespaces";
+import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
 import { FakeKube } from "../../support/fakes/fakeKube";
 import { tempFolder } from "../../support/tempFolder";
 
@@ -41,7 +41,8 @@ describe("a rehearsal on a cluster of the user's own (hazard I3: the wrong clust
   });
 
   for (const [what, labels, ours] of [
-    ["made by an earlier rehearsal", { [OWNED_LABEL]: "true" }, true],
+    ["made by an earlier rehearsal", OWN_LABELS, true],
+    ["made by a rehearsal of release 1.4.0", { "openbao-raft-migration/rehearsal": "true" }, true],
     ["of a Flux of the user's", { "app.kubernetes.io/part-of": "flux" }, false],
   ] as const) {
     it(`${ours ? "starts" : "never starts"} the stand-in for helm-controller where the definitions are ${what}`, async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { KUSTOMIZATIONS, SOURCE } from "../../../rehearsal/objects/gitOps";
 import { removeFlux } from "../../../rehearsal/source/removeFlux";
-import { OWNED_LABEL } from "../../../rehearsal/objects/namespaces";
+import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
 import { FakeKube } from "../../support/fakes/fakeKube";
 
 const NAMESPACE = "/api/v1/namespaces/flux-system";
@@ -16,7 +16,7 @@ function fixture(labels: Record<string, string>): FakeKube {
 
 describe("removing what a rehearsal under Flux left", () => {
   it("touches nothing of a Flux that is not the rehearsal's", async () => {
-    const kube = fixture({});
+    const kube = fixture({ "openbao-raft-migration/rehearsal": "true" });
     await removeFlux(kube);
     assert.deepEqual(kube.writes, []);
   });
@@ -28,7 +28,7 @@ describe("removing what a rehearsal under Flux left", () => {
   });
 
   it("takes the Kustomizations and the source away with the rehearsal's own namespace", async () => {
-    const kube = fixture({ [OWNED_LABEL]: "true" });
+    const kube = fixture(OWN_LABELS);
     await removeFlux(kube);
     for (const path of [NAMESPACE, `${KUSTOMIZATIONS}/apps`, `${SOURCE}/flux-system`])
       assert.equal(kube.peek(path), undefined, path);
