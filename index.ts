@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readConfig } from "./config";
 import { reaches } from "./components/config/configSchema";
-import { lastDone, readJournal } from "./components/cluster/journal";
+import { lastDone } from "./components/cluster/journal";
 import { passGate } from "./components/gate/gate";
 import { valueOr } from "./components/gate/read/observed";
 import { planPartsOf } from "./components/gate/derived/planParts";
@@ -33,6 +33,7 @@ import { RollbackStage } from "./components/stages/rollbackStage";
 import { VerifyStage } from "./components/stages/verifyStage";
 import { rollbackAttemptTime } from "./components/run/rollbackState";
 import { readableConfig } from "./components/config/readableConfig";
+import { readJournalOf } from "./components/run/releaseJournal";
 import { ignoreRecordedBackups, ignoreSensitiveFiles } from "./components/run/sensitiveFiles";
 import { storeFactsIn } from "./components/gate/approval/raftDifferences";
 import { StageChain } from "./components/stages/stageChain";
@@ -50,7 +51,7 @@ async function plan() {
   const target = targetOf(gate);
   exportEarly({ target });
   // `journal` contains the entries since the last rollback, and `history` all entries since the first run.
-  const history = await readJournal(kube, config.namespace);
+  const history = await readJournalOf(kube, config);
   for (const warning of ignoreRecordedBackups(history)) await pulumi.log.warn(warning);
   if (config.rollback) {
     exportEarly({ stage: "rollback", target, ...(config.rollback !== "one-node" && outageWarning(config)) });

@@ -1,6 +1,5 @@
 // Proves that a kubeconfig leads to the namespace that a stack was made for. Names do not prove it, because k3s, for
 // example, calls every context "default". Sending a key or token and changing the cluster both require the result.
-import { readJournal } from "../cluster/journal";
 import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import { clean } from "../text/text";
 import { kubectl, setConfig } from "../config/commands";
@@ -10,6 +9,7 @@ import { readKeyFile } from "../openbao/keys/keyFile";
 import { unlessNoKey } from "../openbao/keys/keySecret";
 import { isProvenKey } from "../openbao/keys/unsealMethod";
 import type { TrustedServer } from "../openbao/podTrust";
+import { readJournalOf } from "../run/releaseJournal";
 import { Refused } from "../run/step";
 
 /** What a stack knows about its server. */
@@ -78,16 +78,14 @@ export async function readNamespaceUid(kube: KubeReader, namespace: string): Pro
 }
 
 /**
- * Returns true if the namespace's journal has the fingerprint of the key in the key file, or if the key and the token
+ * Returns true if the release's journal has the fingerprint of the key in the key file, or if the key and the token
  * both come from the namespace itself.
  */
 async function knowsCredentials(kube: KubeReader, expected: Expectation): Promise<boolean> {
   const { keyFile, tokenFile } = expected;
   if (keyFile === undefined) return tokenFile === undefined && expected.directsKeyHolders !== true;
   const key = unlessNoKey(() => readKeyFile(keyFile).unsealKey);
-  return (await readJournal(kube, expected.namespace)).some(({ observed }) =>
-    isProvenKey(observed as object, key),
-  );
+  return (await readJournalOf(kube, expected)).some(({ observed }) => isProvenKey(observed as object, key));
 }
 
 export function describeOtherNamespace(namespace: string, found: string, expected: string): string {

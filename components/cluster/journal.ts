@@ -251,8 +251,17 @@ export function entriesOf(
   entries: readonly JournalEntry[],
   stored?: string,
 ): JournalEntry[] {
-  const older = releaseOfOlder(currentEntries(entries)) ?? stored ?? release;
+  const older = releaseOfUnnamed(entries) ?? stored ?? release;
   return entries.filter((entry) => (entry.release ?? older) === release);
+}
+
+/** Returns the StatefulSet of the entries that name none, if they show it, or if a later entry has continued them. */
+export function releaseOfUnnamed(entries: readonly JournalEntry[]): string | undefined {
+  const unnamed = entries.filter(({ release }) => release === undefined);
+  return (
+    releaseOfOlder(currentEntries(unnamed)) ??
+    entries.find((entry) => entry.release !== undefined && isOfMigration(entry))?.release
+  );
 }
 
 /** The "done" entries of all steps. */
@@ -290,6 +299,11 @@ export function currentEntries(entries: readonly JournalEntry[]): readonly Journ
  */
 export function isForward({ step }: JournalEntry): boolean {
   return !isRollbackStep(step) && step !== "snapshot-command";
+}
+
+/** Like `isForward`, but false for the entry of any command, because commands also run for releases that are not migrated. */
+export function isOfMigration(entry: JournalEntry): boolean {
+  return isForward(entry) && !entry.step.endsWith("-command");
 }
 
 /**

@@ -1,23 +1,87 @@
-// A namespace has one journal, but it can have several OpenBao releases.
-import { entriesOf, isForward, readJournal, type JournalEntry } from "../cluster/journal";
+// A namespace has one journal, but it can have several OpenBao releases. The other objects that a migration keeps have
+// fixed names, and belong to the release that the journal records last.
+import {
+  currentEntries,
+  entriesOf,
+  isEntryOf,
+  isOfMigration,
+  readJournalRun,
+  releaseOfUnnamed,
+  type JournalEntry,
+  type JournalRun,
+} from "../cluster/journal";
 import type { KubeReader } from "../cluster/kubeClient";
-import { releaseOfOlder } from "../cluster/olderEntries";
+import { phaseOf } from "./phase";
 import { readSettings, type StoredSettings } from "./storedSettings";
 import { statefulSetsPath } from "../cluster/paths";
 
-/** Reads all entries about one release, oldest first. */
-export async function readJournalOf(
+type Names = Readonly<Record<"namespace" | "release", string>>;
+
+/** The migration of another release, to which the namespace's kept objects belong. */
+export interface OtherMigration {
+  readonly release: string;
+  /**
+   * "unfinished" and "finished" describe that migration, and this release has not begun its own. "later" means that it
+   * began after this release had landed.
+   */
+  readonly state: "unfinished" | "finished" | "later";
+  /** The run that has written its newest entry. */
+  readonly holder: string;
+}
+
+/** The journal as one release sees it. */
+export interface ReleaseJournal {
+  /** The journal with only the entries about this release. Undefined if the namespace has none. */
+  readonly run: JournalRun | undefined;
+  readonly other?: OtherMigration | undefined;
+}
+
+export async function readReleaseJournal(
   kube: KubeReader,
-  { namespace, release }: Readonly<Record<"namespace" | "release", string>>,
-): Promise<JournalEntry[]> {
-  const [entries, stored] = await Promise.all([
-    readJournal(kube, namespace),
+  { namespace, release }: Names,
+): Promise<ReleaseJournal> {
+  const [run, stored] = await Promise.all([
+    readJournalRun(kube, namespace),
     readSettings(kube, namespace).catch(() => undefined),
   ]);
-  const own = entriesOf(release, entries, stored?.settings?.release);
-  if (own.length === entries.length) return own;
+  const storedRelease = stored?.settings?.release;
+  const entries = entriesOf(release, run?.entries ?? [], storedRelease);
+  if (run === undefined || entries.length === run.entries.length) return { run };
   // Without a StatefulSet of this name, the config may name the Helm release of the very server that is migrated.
-  return (await kube.find(`${statefulSetsPath(namespace)}/${release}`)) === undefined ? [...entries] : own;
+  if ((await kube.find(`${statefulSetsPath(namespace)}/${release}`)) === undefined) return { run };
+  return { run: { ...run, entries }, other: otherMigration(release, run.entries, storedRelease) };
+}
+
+/** Reads all entries about one release, oldest first. */
+export async function readJournalOf(kube: KubeReader, names: Names): Promise<readonly JournalEntry[]> {
+  return (await readReleaseJournal(kube, names)).run?.entries ?? [];
+}
+
+function otherMigration(
+  own: string,
+  history: readonly JournalEntry[],
+  stored: string | undefined,
+): OtherMigration | undefined {
+  const last = history.findLast(isOfMigration);
+  const named = last?.release ?? releaseOfUnnamed(history);
+  const release = named ?? stored;
+  if (last === undefined || release === undefined || release === own) return undefined;
+  const attemptOf = (name: string): readonly JournalEntry[] =>
+    currentEntries(entriesOf(name, history, stored));
+  const entries = attemptOf(release);
+  const other = { release, holder: (entries.at(-1) ?? last).holder };
+  if (phaseOf(attemptOf(own)).name === "landed") return { ...other, state: "later" };
+  if (!entries.some(isOfMigration)) return undefined;
+  // If only the stored settings show whose the entries are, they must stay.
+  return { ...other, state: named !== undefined && isFinished(entries) ? "finished" : "unfinished" };
+}
+
+/** Returns true if stage land has ended, and so has whatever a run has begun after it. */
+function isFinished(entries: readonly JournalEntry[]): boolean {
+  const end = entries.findLastIndex(
+    isEntryOf(["passed-land", "passed-harden", "cleanup-file-data"], "done", "found"),
+  );
+  return end >= 0 && !entries.slice(end).some((entry) => isOfMigration(entry) && entry.beat === "act");
 }
 
 /** Returns the release that the current attempt migrates, if one has begun and the cluster shows which. */
@@ -25,6 +89,6 @@ export function migratedRelease(
   current: readonly JournalEntry[],
   stored: StoredSettings | undefined,
 ): string | undefined {
-  const last = current.findLast(isForward);
-  return last && (last.release ?? releaseOfOlder(current) ?? stored?.settings?.release);
+  const last = current.findLast(isOfMigration);
+  return last && (last.release ?? releaseOfUnnamed(current) ?? stored?.settings?.release);
 }

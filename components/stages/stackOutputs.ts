@@ -1,7 +1,8 @@
 // What a stack exports: the namespace that it belongs to, and the record ("evidence") of the stages that it
 // has passed.
 import * as pulumi from "@pulumi/pulumi";
-import { currentEntries, readJournalRun, isEntryOf, type JournalRun } from "../cluster/journal";
+import { currentEntries, isEntryOf, type JournalRun } from "../cluster/journal";
+import { readReleaseJournal } from "../run/releaseJournal";
 import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/configSchema";
 import { boundPlanFile } from "../gate/approval/boundPlan";
@@ -81,7 +82,7 @@ export async function readEvidence(
   stage: Stage,
 ): Promise<Evidence | undefined> {
   try {
-    const run = await readJournalRun(gate.kube, gate.config.namespace);
+    const { run } = await readReleaseJournal(gate.kube, gate.config);
     // If the server is on Raft, its live state shows which stages are done, even if the journal was lost.
     const { isOnRaft, completed } = phaseIn(gate.state);
     const observedStage = isOnRaft ? completed : "none";

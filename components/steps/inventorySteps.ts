@@ -1,6 +1,7 @@
 // The shared code of the steps that take an inventory of OpenBao's content, and of the steps that compare the live
 // content with such an inventory.
 import { isEntryOf } from "../cluster/journal";
+import { readReleaseJournal } from "../run/releaseJournal";
 import type { StepId } from "../cluster/stepFacts";
 import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { findAffectedMounts } from "../openbao/differences/affectedMounts";
@@ -185,7 +186,9 @@ export function compareStep(
 export async function removeUnusedInventories({ journal, kube, input }: StepContext): Promise<void> {
   const entries = await journal.entries();
   const lastIndex = (step: StepId) => entries.findLastIndex(isEntryOf(step, "done"));
-  if (lastIndex("resume") >= 0 && lastIndex("inventory-harden") <= lastIndex("compare-hardened"))
+  if (lastIndex("resume") < 0 || lastIndex("inventory-harden") > lastIndex("compare-hardened")) return;
+  // The migration of another release stores its inventories under the same names.
+  if ((await readReleaseJournal(kube, input)).other === undefined)
     await removeInventories(kube, input.namespace);
 }
 

@@ -28,6 +28,9 @@ import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
 import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
+import { readReleaseJournal } from "../../run/releaseJournal";
+import { describeNeighbours, describeOtherMigration } from "../../gate/derived/neighbours";
+import { readNeighbours } from "../../gate/read/server/readNeighbours";
 import { caCandidates } from "./caCandidates";
 import { findExternalSecrets } from "./findExternalSecrets";
 import { findMigration, type FoundMigration } from "./findMigration";
@@ -67,6 +70,8 @@ export interface Discovered extends FoundServer {
   readonly diagnosis: Diagnosis;
   /** Present if a migration of this server is under way or has landed. Its settings replace the detected ones. */
   readonly migration?: FoundMigration;
+  /** A clause about the namespace's other releases, if they limit the migration of this one. */
+  readonly neighbours?: string;
 }
 
 /** Runs `read` with connections to the servers that this config names. */
@@ -122,6 +127,10 @@ export async function discover(
   const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
   const helmRelease = helmOwnerOf(statefulSet);
   const externalSecrets = migration ? [] : await findExternalSecrets(kube, server, keySecret?.name);
+  const other = (await read(() => readReleaseJournal(kube, server)))?.other;
+  const neighbours = other
+    ? describeOtherMigration(other)
+    : describeNeighbours((await read(() => readNeighbours(kube, server))) ?? []);
   return {
     ...server,
     context,
@@ -141,6 +150,7 @@ export async function discover(
     ...(externalSecrets.length > 0 && { externalSecrets }),
     diagnosis,
     ...(migration && { migration }),
+    ...(neighbours && { neighbours }),
   };
 }
 

@@ -1,5 +1,5 @@
 // Finds a migration that somebody else has begun, and the settings with which `init` adopts it.
-import { currentEntries, isEntryOf, isForward, type JournalEntry } from "../../cluster/journal";
+import { currentEntries, isEntryOf, isOfMigration, type JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { STAGES } from "../../config/configSchema";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
@@ -10,7 +10,8 @@ import { findServers, type FoundServer } from "../../gate/read/server/findServer
 import { pausedDelivery } from "../../release/detectDelivery";
 import { readSettings, settingsSchema, type Settings } from "../../run/storedSettings";
 import { phaseOf } from "../../run/phase";
-import { readJournalOf } from "../../run/releaseJournal";
+import { readReleaseJournal } from "../../run/releaseJournal";
+import { clean } from "../../text/text";
 import { isFollowerStep, ordinalOf } from "../../cluster/stepIds";
 
 export interface FoundMigration {
@@ -38,16 +39,15 @@ export async function findMigration(
   { namespace, release }: FoundServer,
   detected: Detected,
 ): Promise<FoundMigration | undefined> {
-  const [history, stored] = await Promise.all([
-    readJournalOf(kube, { namespace, release }),
+  const [{ run, other }, stored] = await Promise.all([
+    readReleaseJournal(kube, { namespace, release }),
     readSettings(kube, namespace),
   ]);
-  const last = history.findLastIndex(isForward);
+  const history = run?.entries ?? [];
+  const last = history.findLastIndex(isOfMigration);
   if (last < 0 || history.slice(last).some(isEntryOf("rollback-flux", "done", "found"))) return undefined;
-  if (stored?.settings !== undefined)
-    return stored.settings.release === release
-      ? { history, settings: withoutReleasePlace(stored.settings) }
-      : undefined;
+  if (stored?.settings?.release === release)
+    return { history, settings: withoutReleasePlace(stored.settings) };
   // An older journal may show no release. If a namespace's only server is not on Raft, its old Helm values have returned.
   const { isOnRaft, isRollingBack } = phaseOf(currentEntries(history));
   const contradicts = isOnRaft && !isRollingBack && detected.raftConfig === undefined;
@@ -56,12 +56,15 @@ export async function findMigration(
   const entries = currentEntries(history.slice(0, last + 1));
   const derived = deriveSettings(entries, detected);
   const likely = derived.delivery ?? detected.delivery;
-  const isPaused = entries.some(isEntryOf("pause", "done", "found"));
+  const isPaused = other === undefined && entries.some(isEntryOf("pause", "done", "found"));
   const delivery = isPaused ? await pausedDelivery(kube, namespace, likely) : likely;
   return {
     history,
     settings: { ...derived, ...(delivery && { delivery }) },
-    whyDerived: stored?.fault ?? "the release that began the migration did not store them",
+    whyDerived:
+      other === undefined
+        ? (stored?.fault ?? "the release that began the migration did not store them")
+        : `the migration of ${clean(other.release)} has replaced them`,
   };
 }
 

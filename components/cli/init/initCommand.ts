@@ -16,6 +16,7 @@ import { findServers, type FoundServer } from "../../gate/read/server/findServer
 import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
 import { observe } from "../../gate/read/observed";
+import { neighboursPage } from "../../gate/derived/neighbours";
 import { placeOf } from "../../gate/status/status";
 import { adviceLines, clientsSentence, diagnosisLines, warningLines } from "../../gate/status/statusText";
 import { prose } from "../../text/prose";
@@ -125,6 +126,8 @@ export const initCommand: Command = {
     if (isInUse) assertOtherServer(found, folder, stack);
     assertEnoughShares(found, given);
     print(describeServer(found, given).join("\n"));
+    if (found.neighbours !== undefined)
+      print(["", ...prose(`Note that ${found.neighbours}. See ${neighboursPage()}.`)].join("\n"));
     const project = {
       folder,
       stack,

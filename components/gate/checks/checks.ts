@@ -18,6 +18,7 @@ import { followerChecks } from "./raft/followerChecks";
 import { gitKeyChecks } from "./keys/gitKeyChecks";
 import { hardenChecks } from "./keys/hardenChecks";
 import { keyChecks } from "./keys/keyChecks";
+import { neighbourChecks } from "./cluster/neighbourChecks";
 import { networkChecks } from "./raft/networkChecks";
 import { outsideCopyChecks } from "./backup/outsideCopyChecks";
 import { policyChecks } from "./raft/policyChecks";
@@ -46,6 +47,7 @@ import { editChecks } from "./editChecks";
 export const checks: readonly Check[] = [
   ...baseChecks,
   ...targetChecks,
+  ...neighbourChecks,
   ...sourceChecks,
   ...methodChecks,
   ...versionChecks,

@@ -42,6 +42,7 @@ const BEFORE_DIAGNOSIS: readonly string[] = [
   "stateful-set-exists",
   "stack-target",
   "settings-unchanged",
+  "other-migration",
   "no-other-run",
   "rollback-finished",
 ];

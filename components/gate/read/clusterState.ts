@@ -2,6 +2,8 @@ import type { AffectedMounts } from "../../openbao/differences/differences";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { ClaimState } from "../../openbao/initClaim";
 import { readSettings, SETTINGS_NAME, type StoredSettings } from "../../run/storedSettings";
+import type { OtherMigration } from "../../run/releaseJournal";
+import type { Neighbour } from "./server/readNeighbours";
 import type { JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { migrationMethod, type MigrationMethod } from "../../config/migrationMethod";
@@ -150,6 +152,11 @@ export interface ClusterState extends FluxState {
   readonly policySubjects: Observed<PolicySubjects>;
   readonly lease: Observed<LeaseView | undefined>;
   readonly journal: Observed<readonly JournalEntry[]>;
+  /** Undefined unless the objects that a migration keeps in the namespace belong to another release. */
+  readonly otherMigration: Observed<OtherMigration | undefined>;
+  /** The names of the ConfigMaps that such a migration has left. Read only if it is finished. */
+  readonly leftConfigMaps: Observed<readonly string[]>;
+  readonly neighbours: Observed<readonly Neighbour[]>;
   /** The settings that the last update has stored. Undefined if there are none. */
   readonly settings: Observed<StoredSettings | undefined>;
   /** The keys of the config key `backup` that name a file which exists, but was not made from this server. */

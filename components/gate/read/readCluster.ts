@@ -1,5 +1,5 @@
 import { CLAIM_NAME, readClaim } from "../../openbao/initClaim";
-import { currentEntries, JOURNAL_NAME, readJournalRun } from "../../cluster/journal";
+import { currentEntries, JOURNAL_NAME } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { isDeadLocalProcess, leasePath } from "../../cluster/lease";
@@ -29,6 +29,8 @@ import { nodeView, podView, statefulSetView, type PodView, ordinalOf } from "../
 import type { Reader } from "./reader";
 import { pendingContainers, pendingFields } from "./server/pendingContainers";
 import { foreignBackups } from "../../steps/localBackupFile";
+import { readReleaseJournal } from "../../run/releaseJournal";
+import { readLeftConfigMaps, readNeighbours } from "./server/readNeighbours";
 import { activeService, configMapName } from "../../chart/objects";
 
 /**
@@ -72,7 +74,11 @@ export function readNamespaced(reader: Reader) {
   const pods = then(podObjects, (items) =>
     items.flatMap((item) => podView(item, release) ?? []).sort((a, b) => a.ordinal - b.ordinal),
   );
-  const book = reader.read(`the journal ${JOURNAL_NAME}`, (kube) => readJournalRun(kube, namespace));
+  const shared = reader.read(`the journal ${JOURNAL_NAME}`, (kube) =>
+    readReleaseJournal(kube, reader.config),
+  );
+  const book = then(shared, ({ run }) => run);
+  const otherMigration = then(shared, ({ other }) => other);
   const spaceLabels = space.then((seen) => labelsAt(valueOr(seen, undefined), "metadata", "labels"));
   const podLabels = serverLabels(release, set);
 
@@ -135,6 +141,15 @@ export function readNamespaced(reader: Reader) {
       object === undefined ? undefined : leaseView(object, isDeadLocalProcess),
     ),
     journal,
+    otherMigration,
+    neighbours: reader.read("the namespace's other releases", (kube) => readNeighbours(kube, reader.config)),
+    leftConfigMaps: otherMigration.then((other) =>
+      valueOr(other, undefined)?.state === "finished"
+        ? reader.read("the ConfigMaps of the other migration", (kube) =>
+            readLeftConfigMaps(kube, reader.config),
+          )
+        : known<readonly string[]>([]),
+    ),
     foreignBackups: then(book, (run) => foreignBackups(reader.config, run?.entries ?? [])),
     runId: then(book, (run) => run?.id),
     initClaim: reader.read(

@@ -19,7 +19,7 @@ import { readEach } from "./server/readServers";
 import { readSymptoms } from "./server/readSymptoms";
 import { claimView } from "./storage/readStorage";
 import { readUnsealers } from "./workloads/readUnsealers";
-import { readJournalOf } from "../../run/releaseJournal";
+import { readReleaseJournal } from "../../run/releaseJournal";
 import { configMapName } from "../../chart/objects";
 
 export type StatusFacts = Pick<
@@ -31,6 +31,7 @@ export type StatusFacts = Pick<
   | "claims"
   | "servers"
   | "journal"
+  | "otherMigration"
   | "lease"
   | "renderedStorage"
   | "nextPod"
@@ -89,9 +90,8 @@ export async function readStatusFacts(
       .sort((a, b) => a.ordinal - b.ordinal),
   );
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao));
-  const journal = reader.read("the journal", async (kube) =>
-    currentEntries(await readJournalOf(kube, config)),
-  );
+  const shared = reader.read("the journal", (kube) => readReleaseJournal(kube, config));
+  const journal = mapObserved(shared, "the journal", ({ run }) => currentEntries(run?.entries ?? []));
   const { nextPod, troubles, elections, peerLogs, revisions } = readSymptoms(reader, {
     set,
     configMap,
@@ -120,6 +120,7 @@ export async function readStatusFacts(
     claims: await claims,
     servers: await servers,
     journal: await journal,
+    otherMigration: await mapObserved(shared, "the journal", ({ other }) => other),
     lease: await mapObserved(lease, "the Lease", (object) => object && leaseView(object, hasEnded)),
     renderedStorage: await mapObserved(
       configMap,

@@ -17,6 +17,7 @@ import { describeKeyFile } from "../../openbao/keys/keyFile";
 import { mergeInstructions } from "../../run/awaitedMerge";
 import { isFirstClaimReplaced } from "../derived/replacedVolume";
 import { hasLanded, isBackOnFileStorage, followersHaveJoined } from "../derived/progress";
+import { describeOtherMigration, neighboursPage } from "../derived/neighbours";
 import { allowsRestart } from "./unfinished";
 
 /** An instruction for the user: one or more sentences, and the commands to run, in order. */
@@ -156,6 +157,12 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     return { text: "To restore the Helm values that the server needs:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
     return { text: "To check the server again:", commands: [own("status")] };
+  const other = valueOr(facts.otherMigration, undefined);
+  if (other?.state === "unfinished")
+    return {
+      text: `This release has to wait, because ${describeOtherMigration(other)}. See ${neighboursPage()}.`,
+      commands: [],
+    };
   if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
   if (rolledBack) return afterRollback(config);
   const due = stages.find(({ state }) => state !== "passed");
@@ -167,7 +174,7 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       text: "To finish the rollout, which replaces only outdated pods, one at a time:",
       commands: [own("restart")],
     };
-  if (due === undefined) return afterMigration(facts, config);
+  if (due === undefined || other?.state === "later") return afterMigration(facts, config);
   const merge = mergeAdvice(journal, config, seen);
   if (merge !== undefined) return merge.repeat;
   // One multi-stage run runs all stages that can still be rolled back.

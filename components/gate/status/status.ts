@@ -112,8 +112,10 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   const journal = valueOr(facts.journal, []);
   const lease = valueOr(facts.lease, undefined);
   const last = journal.at(-1);
+  // All releases of the namespace share the Lease.
+  const otherRun = valueOr(facts.otherMigration, undefined)?.holder;
   const run =
-    lease !== undefined && isHeld(lease, Date.parse(facts.takenAt))
+    lease !== undefined && lease.holder !== otherRun && isHeld(lease, Date.parse(facts.takenAt))
       ? { holder: clean(lease.holder), ...(last?.beat === "act" && { step: clean(last.step) }) }
       : undefined;
   const servers = serversOf(facts);

@@ -29,7 +29,7 @@ interface CutoverSettings {
  * because a wrong refusal could prolong an outage.
  */
 export function contradictions(state: ClusterState, config: MigrationConfig): Contradiction[] {
-  const { method, delivery, performanceMultiplier } = cutoverSettings(state);
+  const { method, delivery, performanceMultiplier } = cutoverSettings(state, config.release);
   const usedMethod = method && MIGRATION_METHODS[method];
   const found: Contradiction[] = [];
   const compare = (key: Contradiction["key"], recorded: string | number | undefined): void => {
@@ -47,10 +47,11 @@ export function contradictions(state: ClusterState, config: MigrationConfig): Co
  * Takes the settings from the ConfigMap in which each run stores them. Release 1.0.0 stored none, so after its
  * cutover they come from the journal: from the steps that have run, and from the plan that the stage has recorded.
  */
-function cutoverSettings(state: ClusterState): CutoverSettings {
+function cutoverSettings(state: ClusterState, release: string): CutoverSettings {
   const journal = valueOr(state.journal, []);
   const record = valueOr(state.settings, undefined);
-  const stored = record?.coversCutover === true ? record.settings : undefined;
+  const stored =
+    record?.coversCutover === true && record.settings.release === release ? record.settings : undefined;
   const planned = settingsOfPlan(lastDone(journal, "passed-cutover"));
   const { delivery, performanceMultiplier } = stored ?? planned;
   return {

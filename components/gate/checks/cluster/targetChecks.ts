@@ -96,10 +96,7 @@ export const targetChecks: readonly Check[] = [
         return fail(
           `the config key release is ${config.release}`,
           `release ${clean(release)}, whose migration the journal of this namespace records`,
-          [
-            "This program migrates one release in each namespace. To continue with that one:",
-            setConfig({ release }),
-          ],
+          ["To continue with that release:", setConfig({ release })],
         );
       if (!isPastOldServer(state) || hasLanded(state))
         return notApplicable("the settings are only fixed from the stop of the old server until stage land");

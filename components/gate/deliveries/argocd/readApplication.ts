@@ -13,6 +13,7 @@ import { findServerApplication } from "../../../release/argocd/serverApplication
 import { pendingObjects } from "../../../release/argocd/comparison";
 import { usesDelivery } from "../../../config/deliveryConfig";
 import type { ReleaseName } from "../../../release/release";
+import { readReleaseJournal } from "../../../run/releaseJournal";
 import type { Obstacle } from "../../../run/step";
 import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation";
 
@@ -54,7 +55,7 @@ export async function readApplication(
 ): Promise<ApplicationView | undefined> {
   if (!usesDelivery("argocd", name)) return undefined;
   const pin = await readPin(kube, name);
-  if (pin !== undefined) {
+  if (pin !== undefined && (await readReleaseJournal(kube, name)).other === undefined) {
     const paused = await kube.get(pin.path);
     const by = whoSynced(paused, pin, name);
     return {
