@@ -50,7 +50,8 @@ export async function findMigration(
     return { history, settings: withoutReleasePlace(stored.settings) };
   // An older journal may show no release. If a namespace's only server is not on Raft, its old Helm values have returned.
   const { isOnRaft, isRollingBack } = phaseOf(currentEntries(history));
-  const contradicts = isOnRaft && !isRollingBack && detected.raftConfig === undefined;
+  const contradicts =
+    history[last]?.release === undefined && isOnRaft && !isRollingBack && detected.raftConfig === undefined;
   if (contradicts && (await findServers(kube, namespace)).some((one) => one.release !== release))
     return undefined;
   const entries = currentEntries(history.slice(0, last + 1));

@@ -1,38 +1,202 @@
 import assert from "node:assert/strict";
+import { discover } from "../../../components/cli/init/discover";
 import { requireOperable } from "../../../components/cli/servers/unsealPlan";
-import { Journal } from "../../../components/cluster/journal";
+import { readApplication } from "../../../components/gate/deliveries/argocd/readApplication";
 import { readStatusFacts } from "../../../components/gate/read/readStatusFacts";
-import { readJournalOf } from "../../../components/run/releaseJournal";
-import { storeSettings } from "../../../components/run/storedSettings";
-import { configOf, standaloneFixture, type GateFixture } from "../../support/fixtures/gateFixture";
-import { landedWith, withJournal } from "../../support/fixtures/movedStates";
+import { blocks, formatReport } from "../../../components/gate/report";
+import { statusOf } from "../../../components/gate/status/status";
+import { inventoryKey, storedInventoryKey } from "../../../components/openbao/inventory/inventoryStore";
+import { PIN_KEY } from "../../../components/release/argocd/pinnedRelease";
+import { pauseSecretPath, secretData } from "../../../components/release/pause/pauseSecret";
+import { LAYERS } from "../../../components/release/values/layers";
+import { readJournalOf, readReleaseJournal } from "../../../components/run/releaseJournal";
+import { SETTINGS_NAME, storeSettings } from "../../../components/run/storedSettings";
+import { Journal } from "../../../components/cluster/journal";
+import type { StepContext } from "../../../components/run/step";
+import { removeUnusedInventories } from "../../../components/steps/inventorySteps";
+import {
+  configOf,
+  LEASE,
+  NOW,
+  NS,
+  raftFixture,
+  standaloneFixture,
+  type GateFixture,
+} from "../../support/fixtures/gateFixture";
+import { landedWith, UNTIL_STOP, withJournal, type Entries } from "../../support/fixtures/movedStates";
+import { withJournalOf, withNeighbour } from "../../support/fixtures/neighbours";
 import { rendered } from "../../support/fixtures/sickServers";
 
-const NEIGHBOURS: Record<string, (fixture: GateFixture) => unknown> = {
-  async "its entries"({ kube }) {
-    const journal = new Journal(kube, "openbao", "me", undefined, 0, "first");
-    for (const [step] of landedWith(3)) await journal.append({ step, beat: "done", observed: {} });
-  },
-  "the settings of release 1.1.0": (fixture) =>
-    storeSettings(withJournal(fixture, landedWith(3)).kube, configOf({ release: "first" }), undefined, false),
-  "the Raft members of release 1.0.0": (fixture) =>
-    withJournal(fixture, [
-      ["unseal-0", "done", { peers: [{ address: "first-0.first-internal:8201" }] }],
-      ...landedWith(3),
-    ]),
+const OWN = { namespace: "openbao", release: "openbao" };
+const LANDED = landedWith(3);
+const PEERS: Entries = [["unseal-0", "done", { peers: [{ address: "first-0.first-internal:8201" }] }]];
+const BEGUN: Entries = [["network-probe", "done"]];
+const ROLLED_BACK: Entries = [...UNTIL_STOP, ["rollback-resume", "done"]];
+
+const second = (): GateFixture =>
+  withNeighbour(rendered(standaloneFixture(), { storage: "file" }), "first", "raft");
+const storeSettingsOf = (release: string, { kube }: GateFixture): Promise<void> =>
+  storeSettings(kube, configOf({ release }), undefined, false);
+const init = ({ kube, access }: GateFixture) => discover(kube, "test", OWN, (_config, read) => read(access));
+
+async function status({ access }: GateFixture) {
+  const { facts, config } = await readStatusFacts(configOf(), access, () => false);
+  return statusOf(facts, config, { stack: "prod", context: "test" });
+}
+
+async function finding(fixture: GateFixture, id = "other-migration") {
+  const row = (await fixture.gate()).report.rows.find(({ check }) => check.id === id);
+  assert.ok(row);
+  return row;
+}
+
+const RECORDS: Record<string, (fixture: GateFixture) => unknown> = {
+  "its entries": (fixture) => withJournalOf(fixture, ["first", LANDED]),
+  "the settings of release 1.1.0": (fixture) => withJournal(fixture, LANDED),
+  "the Raft members of release 1.0.0": (fixture) => withJournal(fixture, [...PEERS, ...LANDED]),
 };
 
 describe("a second release in a namespace with a journal", () => {
-  for (const [record, land] of Object.entries(NEIGHBOURS))
-    it(`is healthy, and is not migrated, if the first is known by ${record}`, async () => {
-      const fixture = rendered(standaloneFixture(), { storage: "file" });
+  for (const [record, land] of Object.entries(RECORDS))
+    it(`is healthy for status, init and the gate, if the first is known by ${record}`, async () => {
+      const fixture = second();
       await land(fixture);
+      await storeSettingsOf("first", fixture);
       const { facts, config } = await readStatusFacts(configOf(), fixture.access, () => false);
       assert.equal(requireOperable(facts, config).state, "available");
-      const { rows } = (await fixture.gate()).report;
-      assert.equal(rows.find(({ check }) => check.id === "settings-unchanged")?.outcome, "FAIL");
-      fixture.kube.put("/apis/apps/v1/namespaces/openbao/statefulsets/first", {});
+      const { report, observed } = await fixture.gate();
+      assert.deepEqual([report.diagnosis.state, observed], ["available", "none"]);
+      assert.match(formatReport(report), /Stopped before stage \w+: 1 problem[^]*- other-migration: .*first/);
+      const { migration, neighbours } = await init(fixture);
+      assert.equal(migration, undefined);
+      assert.match(neighbours ?? "", /first/);
       for (const release of ["first", "name-of-its-helm-release"])
         assert.notDeepEqual(await readJournalOf(fixture.kube, { ...config, release }), []);
     });
+
+  it("may begin when the first has landed and the ConfigMaps that the finding names are deleted", async () => {
+    const fixture = withJournalOf(second(), ["first", LANDED]);
+    await storeSettingsOf("first", fixture);
+    fixture.kube.put(`${NS}/configmaps/${LAYERS.raft}`, {});
+    const { remedy } = await finding(fixture);
+    assert.ok(
+      JSON.stringify(remedy).includes(JSON.stringify(["delete", "configmap", SETTINGS_NAME, LAYERS.raft])),
+    );
+    fixture.kube.drop(`${NS}/configmaps/${SETTINGS_NAME}`).drop(`${NS}/configmaps/${LAYERS.raft}`);
+    assert.equal(blocks((await fixture.gate()).report), false);
+    await storeSettingsOf("openbao", fixture);
+    assert.equal(blocks((await fixture.gate()).report), false);
+  });
+
+  const STATES: readonly [
+    title: string,
+    state: string | undefined,
+    ...Parameters<typeof withJournalOf>[1][],
+  ][] = [
+    ["is in its cutover", "unfinished", ["first", UNTIL_STOP]],
+    ["waits for its merge", "unfinished", ["first", LANDED.slice(0, -1)]],
+    ["is in stage harden", "unfinished", ["first", [...LANDED, ["seal-migration", "act"]]]],
+    [
+      "has cleaned up",
+      "finished",
+      ["first", [...LANDED, ["cleanup-file-data", "act"], ["cleanup-file-data", "done"]]],
+    ],
+    ["was begun by an older release", "finished", [undefined, BEGUN], ["first", LANDED]],
+    ["was rolled back", undefined, ["first", ROLLED_BACK]],
+    [
+      "has only been unsealed since this one began",
+      undefined,
+      ["first", LANDED],
+      ["openbao", BEGUN],
+      ["first", [["unseal-command", "done"]]],
+    ],
+    ["began after this one had landed", "later", ["openbao", LANDED], ["first", BEGUN]],
+    ["was rolled back after this one had landed", "later", ["openbao", LANDED], ["first", ROLLED_BACK]],
+  ];
+  for (const [title, state, ...parts] of STATES)
+    it(`takes the other migration for ${state ?? "no obstacle"} if it ${title}`, async () => {
+      const { run, other } = await readReleaseJournal(withJournalOf(second(), ...parts).kube, OWN);
+      assert.equal(other?.state, state);
+      assert.equal(run?.entries.length, parts.find(([release]) => release === "openbao")?.[1].length ?? 0);
+    });
+
+  it("keeps the entries of an older release with the first when the second is rolled back", async () => {
+    const { kube } = withJournalOf(second(), [undefined, [...PEERS, ...LANDED]], ["openbao", ROLLED_BACK]);
+    assert.equal((await readJournalOf(kube, OWN)).length, ROLLED_BACK.length);
+  });
+
+  it("is told to wait, and does not show the first one's run as its own", async () => {
+    const fixture = withJournalOf(second(), ["first", UNTIL_STOP]);
+    const spec = { holderIdentity: "run of first", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
+    fixture.kube.put(LEASE, { spec });
+    const { run, next, clients } = await status(fixture);
+    assert.deepEqual([run, next.commands, clients.served], [undefined, [], true]);
+    assert.match(next.text, /the migration of first in this namespace is not finished/);
+    fixture.kube.put(LEASE, { spec: { ...spec, holderIdentity: "own command" } });
+    assert.equal((await status(fixture)).run?.holder, "own command");
+  });
+
+  it("does not take the first one's paused Argo CD Application for its own", async () => {
+    const { kube } = withJournalOf(second(), ["first", UNTIL_STOP]);
+    const path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/first";
+    kube.put(path, {}).put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path }) });
+    assert.equal(await readApplication(kube, { ...OWN, delivery: "argocd" }), undefined);
+  });
+});
+
+describe("a landed release beside a later migration", () => {
+  const first = (): GateFixture =>
+    withJournalOf(withNeighbour(raftFixture(), "next"), ["openbao", LANDED], ["next", UNTIL_STOP]);
+
+  it("keeps its status, and runs no further stage", async () => {
+    const { phase, clients, next } = await status(first());
+    assert.deepEqual([phase, clients.served], ["landed", true]);
+    assert.match(next.text, /^The migration is complete/);
+    const { outcome, judgement } = await finding(first());
+    assert.equal(outcome, "FAIL");
+    assert.match(judgement.found, /^the migration of next has begun/);
+  });
+
+  it("is adopted by init without the other one's settings", async () => {
+    const fixture = first();
+    await storeSettings(fixture.kube, configOf({ release: "next", replicas: 1 }), undefined, false);
+    const { migration } = await init(fixture);
+    assert.equal(migration?.history.length, LANDED.length);
+    assert.notEqual(migration.settings.replicas, 1);
+    assert.equal(migration.whyDerived, "the migration of next has replaced them");
+  });
+
+  it("leaves the other one's inventories when it has saved a snapshot", async () => {
+    const { kube } = first();
+    const key = await inventoryKey(kube, "openbao");
+    const journal = new Journal(kube, "openbao", "me", undefined, 0, "openbao");
+    await removeUnusedInventories({ kube, journal, input: OWN } as unknown as StepContext);
+    assert.deepEqual(await storedInventoryKey(kube, "openbao"), key);
+  });
+});
+
+describe("the first release of a namespace", () => {
+  it("is told by init and the first preview that another one on file storage must wait", async () => {
+    const fixture = withNeighbour(standaloneFixture(), "keeper");
+    const { outcome, judgement } = await finding(fixture, "other-releases");
+    assert.equal(outcome, "WARN");
+    assert.match(judgement.found, /also has keeper on file storage, and only one release/);
+    assert.equal((await init(fixture)).neighbours, judgement.found);
+    assert.equal(blocks((await fixture.gate()).report), false);
+  });
+
+  for (const [what, fixture] of [
+    ["it is alone", standaloneFixture],
+    ["the other one is on Raft", second],
+  ] as const)
+    it(`is told nothing if ${what}`, async () => {
+      assert.equal((await finding(fixture(), "other-releases")).outcome, "PASS");
+      assert.equal((await init(fixture())).neighbours, undefined);
+    });
+
+  it("continues a journal that names no release", async () => {
+    const fixture = withJournal(second(), UNTIL_STOP);
+    assert.equal((await readJournalOf(fixture.kube, OWN)).length, UNTIL_STOP.length);
+    assert.equal((await finding(fixture)).outcome, "PASS");
+  });
 });

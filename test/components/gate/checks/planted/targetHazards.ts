@@ -3,9 +3,12 @@ import {
   journalled,
   journalOf,
   NS,
+  POLICIES,
   raftFixture,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
+import { raftPolicySpec } from "../../../../../components/cluster/raftPolicyObjects";
+import { withJournalOf, withNeighbour } from "../../../../support/fixtures/neighbours";
 import type { PlantedHazard } from "./plantedHazard";
 
 /** After the landing somebody has applied the values of the standalone server. */
@@ -42,6 +45,28 @@ export const targetHazards: readonly PlantedHazard[] = [
       journalled(journalled(fixture, "pause", {}), "passed-cutover", { plan });
     },
     found: /^the config key performanceMultiplier is 1$/,
+  },
+  {
+    check: "other-releases",
+    title: "a second release on file storage in the namespace (F5)",
+    plant: (fixture) => withNeighbour(fixture, "keeper"),
+    found: /^this namespace also has keeper on file storage/,
+  },
+  {
+    check: "other-migration",
+    title: "an unfinished migration of another release in the namespace (F5)",
+    plant: (fixture) => withJournalOf(fixture, ["keeper", [["stop", "done"]]]),
+    found: /^the migration of keeper in this namespace is not finished/,
+  },
+  {
+    check: "other-migration",
+    title: "the network policy of another release's Raft (F5)",
+    plant: (fixture) =>
+      withNeighbour(fixture, "keeper", "raft").kube.put(`${POLICIES}/openbao-raft`, {
+        spec: raftPolicySpec("keeper", ["Ingress"]),
+      }),
+    found: /^the NetworkPolicy openbao-raft selects the servers of another release$/,
+    remedy: /name: openbao-raft-[0-9a-f]{8}[^]*instance: keeper[^]*delete networkpolicy openbao-raft /,
   },
   {
     check: "old-values-again",
