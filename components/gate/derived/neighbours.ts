@@ -7,7 +7,7 @@ import type { Neighbour } from "../read/server/readNeighbours";
 const ONE_AT_A_TIME = "only one release of a namespace can be migrated at a time";
 
 export function neighboursPage(): string {
-  return docsPath("migrating.md#several-releases-in-one-namespace");
+  return docsPath("troubleshooting.md#several-releases-in-one-namespace");
 }
 
 /** Returns a clause about the releases that need a migration too, or undefined if there are none. */

@@ -90,15 +90,16 @@ function foreignPolicy(state: ClusterState): Policy | undefined {
 }
 
 function policyFinding({ kind, specs }: Policy, { namespace }: MigrationConfig): Judgement {
-  const copy = {
+  const [spec, ...more] = specs;
+  const rest = {
     apiVersion: kind === "NetworkPolicy" ? "networking.k8s.io/v1" : "cilium.io/v2",
     kind,
     metadata: { name: `${POLICY_NAME}-${digestOf(specs)}`, namespace },
-    ...(specs.length === 1 ? { spec: specs[0] } : { specs }),
+    ...(more.length > 0 && { specs: more }),
   };
   const remedy: RemedyPart[] = [
     "The other release's Raft needs this policy, so give it another name. If Git has the policy, rename it there. Otherwise apply this copy:",
-    snippetOf(stringify(copy)),
+    snippetOf(stringify({ spec, ...rest }, { sortMapEntries: true })),
     "Only when the policy exists under its new name, delete the old one:",
     kubectl(["delete", kind.toLowerCase(), POLICY_NAME, "--ignore-not-found"]),
   ];
