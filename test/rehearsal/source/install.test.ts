@@ -18,7 +18,9 @@ function addClusterObjects(
   creationTimestamp: string,
   isProvisioned = true,
 ): void {
-  const annotations = isProvisioned ? { "pv.kubernetes.io/provisioned-by": "csi" } : {};
+  const annotations: Record<string, string> = isProvisioned
+    ? { "pv.kubernetes.io/provisioned-by": "csi" }
+    : {};
   kube
     .put(`${VOLUMES}/${name}`, {
       metadata: { creationTimestamp, annotations },
