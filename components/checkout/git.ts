@@ -35,7 +35,12 @@ export async function gitRaw(checkout: string, ...args: string[]): Promise<strin
  * @throws Error if git fails or an object name is not a blob.
  */
 export async function blobTexts(checkout: string, blobs: readonly string[]): Promise<string[]> {
-  let rest = await run(checkout, ["cat-file", "--batch"], `${blobs.join("\n")}\n`);
+  return splitBlobs(await run(checkout, ["cat-file", "--batch"], `${blobs.join("\n")}\n`), blobs);
+}
+
+/** Splits the output of `git cat-file --batch` into the contents of the blobs. */
+export function splitBlobs(output: Buffer, blobs: readonly string[]): string[] {
+  let rest = output;
   return blobs.map((blob) => {
     const head = rest.subarray(0, rest.indexOf("\n")).toString("utf8");
     const size = Number(/^\w+ blob (\d+)$/.exec(head)?.[1] ?? "NaN");
@@ -46,12 +51,18 @@ export async function blobTexts(checkout: string, blobs: readonly string[]): Pro
   });
 }
 
-async function run(checkout: string, args: readonly string[], input = ""): Promise<Buffer> {
+/** Runs a read-only git command that must not fetch the objects that a partial clone lacks. */
+export function gitOffline(checkout: string, args: readonly string[], input = ""): Promise<Buffer> {
+  // An older Git does not know the first variable, and fails to fetch because no protocol is allowed.
+  return run(checkout, args, input, { GIT_NO_LAZY_FETCH: "1", GIT_ALLOW_PROTOCOL: "none" });
+}
+
+async function run(checkout: string, args: readonly string[], input = "", env = {}): Promise<Buffer> {
   const running = promisify(execFile)("git", ["-C", checkout, ...args], {
     encoding: "buffer",
     timeout: TIMEOUT_MS,
-    maxBuffer: 64 * 1024 * 1024,
-    env: gitEnvironment(),
+    maxBuffer: 256 * 1024 * 1024,
+    env: { ...gitEnvironment(), ...env },
   });
   // Ignore write errors: if git exits before it reads its input, git's own error explains why.
   running.child.stdin?.on("error", () => undefined).end(input);

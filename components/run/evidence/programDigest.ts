@@ -11,6 +11,7 @@ export const PROGRAM_PACKAGES: readonly string[] = [
   "@pulumi/pulumi",
   "diff",
   "esbuild",
+  "js-yaml",
   "log-update",
   "tar-stream",
   "tsx",

@@ -1,0 +1,85 @@
+// Paths in a repository, and what their names suggest. Each is relative to the top folder, which is "".
+import { posix } from "node:path";
+
+const BASE = /^_?(bases?|common|shared|components)$/;
+const GROUP_OF_ENVIRONMENTS = /^(overlays|clusters|envs?|environments|providers|stages)$/;
+const ENVIRONMENT = /^(prod|production|staging|stage|dev|development|test|qa|uat)([-_].*)?$/;
+/** A regular expression with more wildcards could take very long to fail. */
+const MAX_WILDCARDS = 5;
+
+/** Resolves `path` from `folder`. Returns undefined for a URL, and for a path that leaves the repository. */
+export function joinPath(folder: string, path: string): string | undefined {
+  if (/:\/\/|^git@/.test(path)) return undefined;
+  const joined = posix.join(".", folder, path).replace(/\/$/, "");
+  if (joined === ".." || joined.startsWith("../")) return undefined;
+  return joined === "." ? "" : joined;
+}
+
+export function folderOf(path: string): string {
+  return path.slice(0, Math.max(path.lastIndexOf("/"), 0));
+}
+
+export function isInside(path: string, folder: string): boolean {
+  return folder === "" || path === folder || path.startsWith(`${folder}/`);
+}
+
+/** Returns true if the text has a variable, a template expression or a marker such as `__CLUSTER__`. */
+export function hasPlaceholder(text: string): boolean {
+  return /\$[{(]|\{\{|__[A-Z][A-Z_]*__/.test(text);
+}
+
+/** Returns the folder of the environment that a path seems to be in, such as `apps/overlays/staging`, or "". */
+export function environmentOf(path: string): string {
+  const parts = path.split("/");
+  const last = parts.findLastIndex(
+    (part, index) =>
+      ENVIRONMENT.test(part) || (GROUP_OF_ENVIRONMENTS.test(parts[index - 1] ?? "") && !BASE.test(part)),
+  );
+  return parts.slice(0, last + 1).join("/");
+}
+
+/** Returns true if the paths are in two environments beside each other. */
+export function areSiblingEnvironments(one: string, other: string): boolean {
+  const [first, second] = [environmentOf(one), environmentOf(other)];
+  return first !== "" && second !== "" && first !== second && folderOf(first) === folderOf(second);
+}
+
+/** Returns true if the path is in a folder such as `base`, and not in an environment. */
+export function isInBase(path: string): boolean {
+  return environmentOf(path) === "" && path.split("/").some((part) => BASE.test(part));
+}
+
+/**
+ * Compiles a pattern with `*`, `**`, `?`, `[a-z]` and `{a,b}`. A malformed pattern matches nothing.
+ * @param crossesFolders whether `*` also matches a slash
+ */
+export function globMatcher(pattern: string, crossesFolders = false): (path: string) => boolean {
+  if ((pattern.match(/\*+/g) ?? []).length > MAX_WILDCARDS) return () => false;
+  const hasChoice = pattern.includes("{");
+  const source = pattern.replace(/\*\*\/|\*+|\[[\w!^-]+\]|[^\w/]/g, (token) => {
+    if (token === "**/") return "(?:.*/)?";
+    if (token.startsWith("*")) return token === "*" && !crossesFolders ? "[^/]*" : ".*";
+    if (token.length > 1) return token.replace("[!", "[^");
+    return { "?": "[^/]", "{": "(?:", "}": ")", ",": hasChoice ? "|" : "," }[token] ?? `\\${token}`;
+  });
+  try {
+    const expression = new RegExp(`^${source}$`);
+    return (path) => expression.test(path);
+  } catch {
+    return () => false;
+  }
+}
+
+/** Adds a value to the list of a key. */
+export function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
+
+/** Returns `starts` and everything that `next` leads to, nearest first. Cycles do no harm. */
+export function reachable<T>(starts: Iterable<T>, next: (one: T) => Iterable<T>): Set<T> {
+  const found = new Set(starts);
+  for (const one of found) for (const other of next(one)) found.add(other);
+  return found;
+}
