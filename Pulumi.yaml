@@ -79,7 +79,7 @@ config:
     description: "string: file on this machine that contains the OpenBao token; it is used instead of the token in keySecret"
     default: ""
   git:
-    description: "object: the Git checkout to which stage land commits the final Helm values. Members: checkout, branch, helmRelease or values or application, variables, replicasVariable, talosPatch, networkPolicy, replicaFloor, keySecret, push"
+    description: "object: the Git checkout to which stage land commits the final Helm values. Members: checkout, branch, helmRelease or values or application, patch, variables, replicasVariable, talosPatch, networkPolicy, replicaFloor, keySecret, push"
     default: {}
   valuesFile:
     description: "string: file to which stage land writes the final Helm values, or with delivery external the values that a step asks for; only if git is not set"

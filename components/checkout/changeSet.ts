@@ -1,5 +1,5 @@
 import { existsSync, lstatSync, realpathSync } from "node:fs";
-import { join, normalize, sep } from "node:path";
+import { dirname, join, normalize, sep } from "node:path";
 import { blobTexts, git } from "./git";
 import { noFile, refusal } from "../run/landRefusal";
 import { plannedCommits } from "./commits";
@@ -61,7 +61,13 @@ export async function readCommittedFile(
  * a symbolic link as a tree entry with its own mode, so no path read here can lead out of the checkout.
  * @throws LandRefusal if a path is not a regular file.
  */
-async function committedTexts(checkout: string, ref: string, files: readonly string[]): Promise<Texts> {
+export async function committedTexts(
+  checkout: string,
+  ref: string,
+  files: readonly string[],
+): Promise<Texts> {
+  // Without a path, ls-tree would list the whole folder.
+  if (files.length === 0) return new Map();
   const paths = [...new Set(files.map((file) => normalize(file)))];
   const tree = await git(checkout, "--literal-pathspecs", "ls-tree", "-z", ref, "--", ...paths).catch(
     () => "",
@@ -90,7 +96,17 @@ async function committedTexts(checkout: string, ref: string, files: readonly str
 export function assertInside(checkout: string, file: string): void {
   const path = join(checkout, file);
   if (!existsSync(path) || !lstatSync(path).isFile()) throw noFile(file);
-  if (!realpathSync(path).startsWith(realpathSync(checkout) + sep)) {
+  assertNoLinkLeadsOut(checkout, file);
+}
+
+/**
+ * Verifies that `file`, which need not exist yet, would be inside the checkout.
+ * @throws LandRefusal otherwise.
+ */
+export function assertNoLinkLeadsOut(checkout: string, file: string): void {
+  let existing = join(checkout, file);
+  while (!existsSync(existing)) existing = dirname(existing);
+  if (!(realpathSync(existing) + sep).startsWith(realpathSync(checkout) + sep)) {
     throw refusal(
       file,
       "a link in this path leads out of the checkout, where nothing may be changed",

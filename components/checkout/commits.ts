@@ -1,10 +1,11 @@
-import type { HardenedValues } from "../openbao/config/hardenedValues";
-import { sealEdit } from "./sealEdit";
-import { helmReleaseEdit } from "./helmReleaseEdit";
-import { noFile } from "../run/landRefusal";
+import type { HardenedValues, ValuesEdit } from "../openbao/config/hardenedValues";
+import { planSealEdits, sealEdit } from "./sealEdit";
+import { helmReleaseEdit, raftEdits } from "./helmReleaseEdit";
+import { PATCH_HEADER, patchEdit } from "./patchEdit";
+import { listPatch } from "./patchListing";
 import type { LandPlan, Texts } from "./landPlan";
 import { kustomizationOf, networkPolicyEdit, type PolicyFile } from "./networkPolicyEdit";
-import { allVariables, variablesOf } from "./renderedValues";
+import { releaseFilePaths, requireText, variablesIn } from "./renderedValues";
 import { replicaFloorEdit } from "./replicaFloorEdit";
 import { talosEdit } from "./talosEdit";
 import { variablesEdit } from "./variablesEdit";
@@ -57,17 +58,6 @@ function commitOfFile(
   };
 }
 
-function requireText(texts: Texts, file: string): string {
-  const text = texts.get(file);
-  if (text === undefined) throw noFile(file);
-  return text;
-}
-
-function variablesIn(texts: Texts, plan: LandPlan): Record<string, string> {
-  const file = plan.variables;
-  return allVariables(plan, file === undefined ? {} : variablesOf(requireText(texts, file), file));
-}
-
 function talosCommit({ file, nodeSubnets }: NonNullable<LandPlan["talos"]>): PlannedCommit {
   return commitOfFile(file, "feat(talos): allow traffic between nodes on OpenBao's Raft ports", (text) =>
     talosEdit(text, { file, nodeSubnets }),
@@ -105,31 +95,53 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
   if (override !== undefined) return commitOfFile(file, subject, (text) => edit(text, file, override));
   return {
     subject,
-    files: variables === undefined ? [file] : [file, variables],
+    files: releaseFilePaths(plan),
     change: (texts) => {
-      const edited = helmReleaseEdit(requireText(texts, file), {
+      const options = {
         ...plan,
         ...plan.raft,
         file,
         replicasVariable:
           variables !== undefined && substitutes !== false ? plan.replicasVariable : undefined,
         variables: variablesIn(texts, plan),
-      });
-      return new Map([[file, edited]]);
+      };
+      if (plan.patch === undefined)
+        return new Map([[file, helmReleaseEdit(requireText(texts, file), options)]]);
+      return changePatch(texts, plan, plan.patch, (values, location) => raftEdits(values, options, location));
     },
   };
 }
 
+/** Returns the edited patch, and the kustomization that lists it if that entry comes from this program. */
+function changePatch(
+  texts: Texts,
+  plan: LandPlan,
+  file: string,
+  edits: (values: Record<string, unknown>, location: string) => readonly ValuesEdit[],
+): Texts {
+  const base = { file: plan.helmRelease, text: requireText(texts, plan.helmRelease) };
+  const release = { ...plan, variables: variablesIn(texts, plan) };
+  // Only the user can pass a new values file to Helm, so that file must exist.
+  if (plan.plainValues === true)
+    return new Map([[file, patchEdit(base, { file, text: requireText(texts, file) }, release, edits)]]);
+  const text = patchEdit(base, { file, text: texts.get(file) ?? "" }, release, edits);
+  const [kustomization, listed] = listPatch(file, texts);
+  const isOurEntry = listed !== texts.get(kustomization) || text.startsWith(PATCH_HEADER);
+  return new Map([[file, text], ...(isOurEntry ? [[kustomization, listed] as const] : [])]);
+}
+
 function sealCommit(plan: LandPlan, wanted: HardenedValues): PlannedCommit {
-  const { helmRelease: file, variables } = plan;
+  const { helmRelease: file, patch } = plan;
   return {
     subject:
       wanted.seal === undefined
         ? "feat(openbao): let key holders unseal the servers with their own key shares"
         : `feat(openbao): auto-unseal the servers with a ${wanted.seal.type} seal`,
     note: "removes the unseal hook and the old key from the pods; this commit restarts nothing",
-    files: variables === undefined ? [file] : [file, variables],
+    files: releaseFilePaths(plan),
     change: (texts) => {
+      if (patch !== undefined)
+        return changePatch(texts, plan, patch, (values, location) => planSealEdits(values, wanted, location));
       const known = { ...plan, variables: variablesIn(texts, plan) };
       return new Map([[file, sealEdit(requireText(texts, file), file, known, wanted)]]);
     },

@@ -1,7 +1,8 @@
-import { normalize, resolve } from "node:path";
+import { resolve } from "node:path";
 import { gitRaw as git } from "./git";
 import { refusal } from "../run/landRefusal";
-import { renderedValues, type ReleaseFiles } from "./renderedValues";
+import { committedTexts } from "./changeSet";
+import { releaseFilePaths, renderedValues, type ReleaseFiles } from "./renderedValues";
 import { git as gitCommand } from "../config/commands";
 
 /** Matches the commit hash in a line of `git ls-remote`. */
@@ -69,12 +70,13 @@ export async function remoteWithUnmergedBranch(
   );
 }
 
-function renderCommitValues(
+async function renderCommitValues(
   checkout: string,
   files: CommittedFiles,
   commit: string,
 ): Promise<Record<string, unknown>> {
-  return renderedValues(files, (path) => git(checkout, "show", `${commit}:./${normalize(path)}`));
+  const texts = await committedTexts(checkout, commit, releaseFilePaths(files));
+  return renderedValues(files, (path) => Promise.resolve(texts.get(path)));
 }
 
 /**

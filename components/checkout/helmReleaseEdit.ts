@@ -8,13 +8,11 @@ import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
 import { refusal } from "../run/landRefusal";
 import {
-  releaseIndex,
-  valuesOf,
+  readReleaseDocument,
   valuesPath,
   type DescribedRelease,
   type KnownVariables,
 } from "./releaseDocument";
-import { plain, start, yamlFile } from "./yamlFile";
 import { yamlEdit, type YamlEdit } from "./yamlEdit";
 import { merged } from "../release/values/mergeValues";
 import { removeStandaloneConfig } from "./unusedConfig";
@@ -46,27 +44,36 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
  * @throws LandRefusal or ServerConfigError, with file and line, if the file's structure is not supported.
  */
 export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions): string {
-  const file = yamlFile(source, options.file);
-  const index = releaseIndex(file, options, options);
-  const document = file.documents[index];
-  const values = valuesOf(file, index, document && plain(document), options);
-  const line = file.at(start(document?.contents));
-  const wasRaft = selectsRaft(merged(record(options.referred), values));
-  const edits = wasRaft
-    ? replicaEdits(values, options)
-    : [
-        scalarEdit(VALUES.standaloneEnabled, false),
-        scalarEdit(VALUES.haEnabled, true),
-        ...replicaEdits(values, options),
-        scalarEdit(VALUES.raftEnabled, true),
-        scalarEdit(VALUES.setNodeId, true),
-        ...configEdits(values, options, line),
-      ];
+  const { index, values, location } = readReleaseDocument(source, options.file, options);
   const valuesPrefix = valuesPath(options);
-  const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
-  const placed = [...edits, ...services].map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
+  const edits = raftEdits(values, options, location);
+  const placed = edits.map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
   const edited = yamlEdit(source, options.file, index, placed);
-  return wasRaft ? edited : removeStandaloneConfig(edited, options.file, index, valuesPrefix);
+  return selectsRaft(values, options)
+    ? edited
+    : removeStandaloneConfig(edited, options.file, index, valuesPrefix);
+}
+
+/**
+ * Returns the edits that switch these Helm values to Raft.
+ * @param location the file and line that a refusal names
+ */
+export function raftEdits(
+  values: Record<string, unknown>,
+  options: HelmReleaseEditOptions,
+  location: string,
+): YamlEdit[] {
+  const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
+  if (selectsRaft(values, options)) return [...replicaEdits(values, options), ...services];
+  return [
+    scalarEdit(VALUES.standaloneEnabled, false),
+    scalarEdit(VALUES.haEnabled, true),
+    ...replicaEdits(values, options),
+    scalarEdit(VALUES.raftEnabled, true),
+    scalarEdit(VALUES.setNodeId, true),
+    ...configEdits(values, options, location),
+    ...services,
+  ];
 }
 
 function scalarEdit(name: string, value: boolean | number | string): YamlEdit {
@@ -127,7 +134,8 @@ function requireRunningConfig({ runningConfig }: HelmReleaseEditOptions, line: s
   );
 }
 
-function selectsRaft(values: object): boolean {
+function selectsRaft(own: Record<string, unknown>, { referred }: HelmReleaseEditOptions): boolean {
+  const values = merged(record(referred), own);
   return enablesRaft(values) && isRaft(valueIn(values, VALUES.raftConfig));
 }
 

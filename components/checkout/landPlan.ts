@@ -33,12 +33,20 @@ export type PlannedConfig = Pick<MigrationConfig, "release" | "namespace" | "rep
 
 /** Returns the fields of a `LandPlan` that identify the file with the release's Helm values. */
 export function landFiles(
-  git: Pick<GitConfig, "helmRelease" | "values" | "application">,
+  git: Pick<GitConfig, "helmRelease" | "values" | "application" | "patch">,
   { helmRelease: ref }: Pick<ReleaseName, "helmRelease">,
-): Pick<LandPlan, "helmRelease" | "plainValues" | "ref"> {
+): Pick<LandPlan, "helmRelease" | "plainValues" | "ref" | "patch"> {
+  const patch = git.patch === undefined ? {} : { patch: git.patch };
   return git.values === undefined
-    ? { helmRelease: git.helmRelease ?? git.application ?? "", ...(ref !== undefined && { ref }) }
-    : { helmRelease: git.values, plainValues: true };
+    ? { helmRelease: git.helmRelease ?? git.application ?? "", ...(ref !== undefined && { ref }), ...patch }
+    : { helmRelease: git.values, plainValues: true, ...patch };
+}
+
+/** Returns the file to which this program commits the Helm values. */
+export function valuesFileOf(
+  git: Pick<GitConfig, "helmRelease" | "values" | "application" | "patch">,
+): string {
+  return git.patch ?? git.helmRelease ?? git.values ?? git.application ?? "";
 }
 
 /**

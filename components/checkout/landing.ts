@@ -1,8 +1,7 @@
 import { lstatSync, readFileSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { mutating } from "../cluster/failpoint";
-import { assertInside, filesToChange } from "./changeSet";
+import { assertInside, assertNoLinkLeadsOut, filesToChange } from "./changeSet";
 import type { LandPlan, Texts } from "./landPlan";
 import { assertUsable, readCheckoutState } from "./checkoutState";
 import { commitFiles, fallbackIdentityArgs, switchTo } from "./commit";
@@ -52,9 +51,11 @@ export async function land(plan: LandPlan): Promise<LandResult> {
   refuseForeignChanges(checkout, leftovers);
   // Try the edits in memory first, so that an unsupported file leaves the branch and the working tree
   // untouched.
-  await filesToChange(checkout, plan, state.branchExists ? `refs/heads/${plan.branch}` : "HEAD");
+  const ref = state.branchExists ? `refs/heads/${plan.branch}` : "HEAD";
+  const toChange = await filesToChange(checkout, plan, ref);
   await discardLeftovers(checkout, leftovers);
   await refuseHidden(checkout, plan);
+  for (const file of toChange) assertNoLinkLeadsOut(checkout, file);
   if (state.current !== plan.branch) await switchTo(checkout, plan.branch, state.branchExists);
   const identityArgs = await fallbackIdentityArgs(checkout);
   const commits: string[] = [];
@@ -88,7 +89,8 @@ export async function land(plan: LandPlan): Promise<LandResult> {
     changed: [...changed],
     head: await git(checkout, "rev-parse", "HEAD"),
     values:
-      plan.override?.values ?? (await renderedValues(plan, (file) => readFile(join(checkout, file), "utf8"))),
+      plan.override?.values ??
+      (await renderedValues(plan, (file) => Promise.resolve(readTexts(checkout, [file]).get(file)))),
   };
 }
 

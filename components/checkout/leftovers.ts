@@ -1,5 +1,5 @@
-import { existsSync, lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { join, normalize } from "node:path";
+import { existsSync, lstatSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join, normalize } from "node:path";
 import { assertInside, simulateCommits } from "./changeSet";
 import type { LandPlan } from "./landPlan";
 import type { CheckoutState } from "./checkoutState";
@@ -145,6 +145,7 @@ export async function discardLeftovers(
 export function replaceFile(path: string, text: string): void {
   const draft = temporaryPathFor(path);
   const mode = existsSync(path) ? lstatSync(path).mode & 0o777 : 0o644;
+  mkdirSync(dirname(path), { recursive: true });
   // Remove whatever is at the temporary path first. If it were a symbolic link, the content would be written
   // to the link's target.
   rmSync(draft, { force: true });

@@ -3,7 +3,7 @@ import { helmReleaseOf, type ReleaseName } from "../release/release";
 import { UNKNOWN, valueDifferences } from "../release/values/valueDifferences";
 import { refusal } from "../run/landRefusal";
 import { lineOf } from "./yamlEdit";
-import { documentIndex, valueAt, type YamlFile } from "./yamlFile";
+import { documentIndex, plain, start, valueAt, yamlFile, type YamlFile } from "./yamlFile";
 import type { ClusterVariables } from "../release/landing";
 
 /** What this program knows about the variables that Flux substitutes into the file. */
@@ -25,28 +25,65 @@ export interface DescribedRelease {
   readonly ref?: ReleaseName["helmRelease"];
   /** True if the file is a plain Helm values file and not a HelmRelease manifest. @default false */
   readonly plainValues?: boolean;
+  /** The file `git.patch`, whose values override those of the release's file. @default none */
+  readonly patch?: string;
+}
+
+/** The YAML document that describes the release. */
+export interface ReleaseDocument {
+  /** The document's index in its file. */
+  readonly index: number;
+  /** The document as plain data. */
+  readonly object: unknown;
+  /** OpenBao's Helm values in the document. */
+  readonly values: Record<string, unknown>;
+  /** The document's `file:line`, for messages. */
+  readonly location: string;
+}
+
+/**
+ * Finds the release's document in a file, and reads its values.
+ * @throws LandRefusal if the file has no such document, or if its structure is not supported
+ */
+export function readReleaseDocument(
+  source: string,
+  name: string,
+  release: DescribedRelease & KnownVariables,
+): ReleaseDocument {
+  const file = yamlFile(source, name);
+  const index = releaseIndex(file, release, release);
+  const document = file.documents[index];
+  const object = document && plain(document);
+  const location = file.at(start(document?.contents));
+  return { index, object, values: valuesOf(file, index, object, release), location };
 }
 
 /**
  * Returns the index of the YAML document that describes the release.
  * @throws LandRefusal if there is no such document, or more than one
  */
-export function releaseIndex(file: YamlFile, wanted: DescribedRelease, known: KnownVariables): number {
+function releaseIndex(file: YamlFile, wanted: DescribedRelease, known: KnownVariables): number {
   if (wanted.plainValues === true) return onlyDocument(file);
   const { name, namespace } = helmReleaseOf({ ...wanted, helmRelease: wanted.ref });
-  return documentIndex(file, `HelmRelease ${name} for namespace ${namespace}`, (object) => {
-    const metadataMatches = (key: string, text: string): boolean => {
-      const actual = valueAt(object, ["metadata", key]);
-      if (typeof actual !== "string") return false;
-      return valueDifferences(isSubstituted(object) ? substituted(actual, known) : actual, text).length === 0;
-    };
-    return (
-      valueAt(object, ["kind"]) === "HelmRelease" &&
-      String(valueAt(object, ["apiVersion"])).startsWith("helm.toolkit.fluxcd.io/") &&
-      metadataMatches("name", name) &&
-      (valueAt(object, ["metadata", "namespace"]) === undefined || metadataMatches("namespace", namespace))
-    );
-  });
+  const metadata = (object: unknown, key: string): string | undefined => {
+    const text = valueAt(object, ["metadata", key]);
+    if (typeof text !== "string") return undefined;
+    return isSubstituted(object) ? substituted(text, known) : text;
+  };
+  const isHelmRelease = (object: unknown): boolean =>
+    valueAt(object, ["kind"]) === "HelmRelease" &&
+    String(valueAt(object, ["apiVersion"])).startsWith("helm.toolkit.fluxcd.io/") &&
+    metadata(object, "name") !== undefined;
+  const isExact = (object: unknown): boolean =>
+    isHelmRelease(object) &&
+    valueDifferences(metadata(object, "name"), name).length === 0 &&
+    valueDifferences(metadata(object, "namespace") ?? namespace, namespace).length === 0;
+  // An overlay can move the HelmRelease to another namespace, and give its name a prefix or a suffix.
+  const isRenamed = (object: unknown): boolean =>
+    isHelmRelease(object) && name.includes(metadata(object, "name")!);
+  const mayBeRenamed = wanted.patch !== undefined && !file.documents.map(plain).some(isExact);
+  const what = `HelmRelease ${name} for namespace ${namespace}`;
+  return documentIndex(file, what, mayBeRenamed ? isRenamed : isExact);
 }
 
 /** Returns 0, and refuses a values file with several YAML documents, because Helm reads only the first. */

@@ -1,6 +1,11 @@
 import { parse, stringify } from "yaml";
 import { GO_YAML } from "../release/values/goYaml";
-import { isSubstituted, releaseIndex, substituted, valuesOf, type DescribedRelease } from "./releaseDocument";
+import { isSubstituted, readReleaseDocument, substituted, type DescribedRelease } from "./releaseDocument";
+import { readPatch } from "./patchEdit";
+import { kustomizationsAbove, patchListing } from "./patchListing";
+import type { Texts } from "./landPlan";
+import { merged } from "../release/values/mergeValues";
+import { noFile } from "../run/landRefusal";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 import type { ClusterVariables } from "../release/landing";
 
@@ -17,28 +22,55 @@ export interface ReleaseFiles extends DescribedRelease, ClusterVariables {
   readonly replicasVariable?: string;
 }
 
-/**
- * Returns the Helm values as Flux would apply them: the HelmRelease is serialised, its variables are substituted,
- * and the result is parsed again. Patches from Kustomize overlays are not applied.
- * @param read returns the content of a file, from the working tree or from a commit
- */
-export async function renderedValues(
-  files: ReleaseFiles,
-  read: (file: string) => Promise<string>,
-): Promise<Record<string, unknown>> {
-  const variables =
-    files.variables === undefined ? {} : variablesOf(await read(files.variables), files.variables);
-  return renderValues(await read(files.helmRelease), files, allVariables(files, variables));
+/** Returns the paths of all files that can affect the release's Helm values. Not all of them exist. */
+export function releaseFilePaths({ helmRelease, variables, patch, plainValues }: ReleaseFiles): string[] {
+  const kustomizations = patch === undefined || plainValues === true ? [] : kustomizationsAbove(patch);
+  return [helmRelease, variables, patch, ...kustomizations].filter((path) => path !== undefined);
 }
 
 /**
- * Merges the variables with the same precedence as Flux.
- * @param fromFile the variables from the file in the checkout
+ * Returns the Helm values as Flux would apply them: `git.patch` is merged into the HelmRelease, the result is
+ * serialised, its variables are substituted, and it is parsed again. An overlay's other patches are not applied.
+ * @param read returns the content of a file, from the working tree or from a commit, or undefined if it is missing
  */
-export function allVariables(
-  { moreVariables, ownVariables }: ClusterVariables,
-  fromFile: Readonly<Record<string, string>>,
-): Record<string, string> {
+export async function renderedValues(
+  files: ReleaseFiles,
+  read: (file: string) => Promise<string | undefined>,
+): Promise<Record<string, unknown>> {
+  const texts = new Map<string, string>();
+  for (const file of releaseFilePaths(files)) {
+    const text = await read(file);
+    if (text !== undefined) texts.set(file, text);
+  }
+  const source = requireText(texts, files.helmRelease);
+  const variables = variablesIn(texts, files);
+  return renderValues(source, files, variables, patchValues(texts, files, variables));
+}
+
+/** Returns the values of the patch. There are none before it is merged, or if no kustomization lists it. */
+function patchValues(
+  texts: Texts,
+  files: ReleaseFiles,
+  variables: Record<string, string>,
+): Record<string, unknown> {
+  const { patch: file, plainValues } = files;
+  const text = file === undefined ? undefined : texts.get(file);
+  if (file === undefined || text === undefined) return {};
+  if (plainValues !== true && patchListing(file, texts)?.isListed !== true) return {};
+  return readPatch({ file, text }, { ...files, variables }).values;
+}
+
+/** @throws LandRefusal if the file is missing */
+export function requireText(texts: Texts, file: string): string {
+  const text = texts.get(file);
+  if (text === undefined) throw noFile(file);
+  return text;
+}
+
+/** Returns the variables of the cluster and of the file `git.variables`, merged with the same precedence as in Flux. */
+export function variablesIn(texts: Texts, files: ReleaseFiles): Record<string, string> {
+  const { variables: file, moreVariables, ownVariables } = files;
+  const fromFile = file === undefined ? {} : variablesOf(requireText(texts, file), file);
   return { ...moreVariables, ...fromFile, ...ownVariables };
 }
 
@@ -50,15 +82,14 @@ export function renderValues(
   source: string,
   files: Omit<ReleaseFiles, "variables" | "moreVariables" | "ownVariables">,
   variables: Readonly<Record<string, string>>,
+  patch: Record<string, unknown> = {},
 ): Record<string, unknown> {
-  const file = yamlFile(source, files.helmRelease);
   const known = { ...files, variables };
-  const index = releaseIndex(file, files, known);
-  const document = file.documents[index];
-  const object = document && plain(document);
-  if (files.plainValues === true || !isSubstituted(object)) return valuesOf(file, index, object, files);
-  const written = stringify(object, { ...GO_YAML, lineWidth: 0, aliasDuplicateObjects: false });
-  return valuesOf(file, index, parse(substituted(written, known), GO_YAML), files);
+  const { object, values: own } = readReleaseDocument(source, files.helmRelease, known);
+  const values = merged(own, patch);
+  if (files.plainValues === true || !isSubstituted(object)) return values;
+  const written = stringify(values, { ...GO_YAML, lineWidth: 0, aliasDuplicateObjects: false });
+  return parse(substituted(written, known), GO_YAML) as Record<string, unknown>;
 }
 
 /** Returns the combined `data` of all ConfigMaps in a file. */

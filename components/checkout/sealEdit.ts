@@ -5,14 +5,12 @@ import { ServerConfigError } from "../openbao/config/hclTokens";
 import { hardenedValues, type HardenedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
 import { refusal } from "../run/landRefusal";
 import {
-  releaseIndex,
-  valuesOf,
+  readReleaseDocument,
   valuesPath,
   type DescribedRelease,
   type KnownVariables,
 } from "./releaseDocument";
 import { yamlEdit } from "./yamlEdit";
-import { plain, start, yamlFile } from "./yamlFile";
 import { yamlRemove } from "./yamlRemove";
 import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials";
 
@@ -31,12 +29,8 @@ export function sealEdit(
   release: DescribedRelease & KnownVariables,
   newSeal: HardenedValues,
 ): string {
-  const file = yamlFile(source, fileName);
-  const documentIndex = releaseIndex(file, release, release);
-  const document = file.documents[documentIndex];
-  const values = valuesOf(file, documentIndex, document && plain(document), release);
+  const { index: documentIndex, values, location } = readReleaseDocument(source, fileName, release);
   const valuesPrefix = valuesPath(release);
-  const location = file.at(start(document?.contents));
   return planSealEdits(values, newSeal, location).reduce((text, edit) => {
     const path = [...valuesPrefix, ...edit.path];
     return "value" in edit
@@ -45,8 +39,11 @@ export function sealEdit(
   }, source);
 }
 
-/** @param location the file and line that a refusal names */
-function planSealEdits(values: object, newSeal: HardenedValues, location: string): ValuesEdit[] {
+/**
+ * Returns the edits that give these Helm values the new seal.
+ * @param location the file and line that a refusal names
+ */
+export function planSealEdits(values: object, newSeal: HardenedValues, location: string): ValuesEdit[] {
   const problem = sealCredentialProblem(newSeal, values);
   if (problem !== undefined) throw refusal(location, `${problem}, which must not get into Git`, USE_A_SECRET);
   try {

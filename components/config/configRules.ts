@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { resolve } from "node:path";
 import { docsPath, removeConfig, setConfig } from "./commands";
 import { rule, type ConfigFinding } from "./configRule";
@@ -198,6 +199,18 @@ export const DELIVERY_RULES = [
       },
     ];
   }),
+  rule(["git"], ({ git }) =>
+    git?.patch !== undefined &&
+    posix.normalize(git.patch) === posix.normalize(git.helmRelease ?? git.values ?? "")
+      ? [
+          finding(
+            "git.patch",
+            "the file that has the release's Helm values",
+            "a second file, which overrides those values",
+          ),
+        ]
+      : [],
+  ),
   rule(["git", "delivery"], ({ git, delivery }) => {
     if (git === undefined) return [];
     if (delivery === "external") return [NO_GIT];

@@ -99,6 +99,11 @@ const git = z.strictObject({
     .describe(
       "file in the checkout that contains the Argo CD Application, if OpenBao's Helm values are inline in it; only with delivery argocd",
     ),
+  patch: relativePath
+    .optional()
+    .describe(
+      "file that only this cluster reads, to which the Helm values are committed if other clusters read git.helmRelease or git.values too; with delivery flux a Kustomize patch in this cluster's overlay, which is created if it does not exist; with delivery helm an existing values file that Helm gets after git.values",
+    ),
   variables: relativePath
     .optional()
     .describe("file in the checkout that contains the ConfigMap with Flux's substitution variables"),

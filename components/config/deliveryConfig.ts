@@ -25,7 +25,7 @@ export const GIT_VALUES = {
   argocd: {
     key: "values",
     what: "the file that contains the Helm values, or git.application if they are inline in the Application",
-    unused: ["helmRelease", "variables"],
+    unused: ["helmRelease", "patch", "variables"],
   },
 } as const satisfies Readonly<Record<Exclude<Delivery, "external">, object>>;
 

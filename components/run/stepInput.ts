@@ -74,6 +74,7 @@ const gitSchema = z.strictObject({
   helmRelease: z.string().optional(),
   values: z.string().optional(),
   application: z.string().optional(),
+  patch: z.string().optional(),
   variables: z.string().optional(),
   replicasVariable: z.string(),
   talosPatch: z.string().optional(),

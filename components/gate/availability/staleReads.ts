@@ -1,4 +1,5 @@
 // Works out whether the clients of a Raft cluster can get old data from a standby, and how the user ends that.
+import { valuesFileOf } from "../../checkout/landPlan";
 import { own, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
@@ -157,7 +158,7 @@ export function addSetting(config: MigrationConfig, isJson: boolean, where = "")
 function describeValuesFile(config: MigrationConfig): string {
   const { git, valuesFile } = config;
   if (deliveryOf(config).userAppliesValues) return "";
-  if (git !== undefined) return `, which is in ${git.helmRelease ?? git.values ?? git.application} in Git`;
+  if (git !== undefined) return `, which is in ${valuesFileOf(git)} in Git`;
   return valuesFile === undefined ? "" : `, which stage land has written to ${valuesFile}`;
 }
 

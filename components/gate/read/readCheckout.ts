@@ -161,6 +161,8 @@ async function pathsOf(git: NonNullable<MigrationConfig["git"]>, root: string): 
     git.helmRelease,
     git.values,
     git.application,
+    // A Kustomize patch is created if it is missing, and a second values file is not.
+    git.values === undefined ? undefined : git.patch,
     git.variables,
     git.talosPatch,
     needed,

@@ -1,5 +1,6 @@
 // What the user must do once the migration is permanent. The `stage` command, the stack's outputs and the report
 // all take the text from here.
+import { valuesFileOf } from "../../checkout/landPlan";
 import { own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
@@ -27,7 +28,7 @@ function whereValuesAre(config: MigrationConfig): string {
   const { git, valuesFile } = config;
   const { userAppliesValues, upgradedRelease } = deliveryOf(config);
   if (userAppliesValues) return "They are in the tool that deploys the chart, where you have put them.";
-  if (git !== undefined) return `They are in Git, in ${git.helmRelease ?? git.values ?? git.application}.`;
+  if (git !== undefined) return `They are in Git, in ${valuesFileOf(git)}.`;
   const duty =
     upgradedRelease === undefined
       ? "They must stay in the source from which the chart is deployed."

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { fluxSubstitute } from "../../../components/checkout/fluxSubstitute";
-import { allVariables, renderValues, variablesOf } from "../../../components/checkout/renderedValues";
+import { variablesIn, renderValues, variablesOf } from "../../../components/checkout/renderedValues";
 import {
   differenceLine,
   UNKNOWN,
@@ -117,10 +117,12 @@ describe("renderValues", () => {
   });
 
   it("lets what the Kustomization itself says win over the file of the checkout, as Flux does", () => {
-    const all = allVariables(
-      { moreVariables: { a: "1", b: "1" }, ownVariables: { b: "3" } },
-      { a: "2", b: "2" },
-    );
+    const all = variablesIn(new Map([["variables.yaml", 'kind: ConfigMap\ndata: { a: "2", b: "2" }\n']]), {
+      ...FILES,
+      variables: "variables.yaml",
+      moreVariables: { a: "1", b: "1" },
+      ownVariables: { b: "3" },
+    });
     assert.deepEqual(all, { a: "2", b: "3" });
   });
 

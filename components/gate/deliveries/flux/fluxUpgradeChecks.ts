@@ -104,7 +104,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       return judgeExisting(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
         if (unread.length > 0) return fail(`not read: ${shortList(unread)}`, expected);
         if (referred.length === 0) return pass(shortList(valuesFrom) || "no valuesFrom", expected);
-        const file = config.git?.helmRelease ?? "the HelmRelease's file";
+        const file = config.git?.patch ?? config.git?.helmRelease ?? "the HelmRelease's file";
         return fail(
           `${shortList(valuesFrom)} has ${referred.join(" and ")}. Stage land writes the change into spec.values of ${file}, which takes precedence`,
           expected,
