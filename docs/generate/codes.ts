@@ -439,6 +439,10 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The issuer of identity tokens is not the one that the old server had, because no copy between file storage and Raft can keep that setting.",
     "Continue the run, or write the issuer with the command that `status` shows: docs/concepts.md#the-issuer-of-identity-tokens.",
   ],
+  F121: [
+    "Another cluster reads a file to which the program would commit, so the merge would change that cluster too.",
+    "Name a file that only this cluster reads, or give your consent: docs/delivery.md#a-file-that-several-clusters-read.",
+  ],
   H1: [
     "The key Secret contains different keys than the restored snapshot needs, because new keys were stored before the restore. The server stays sealed after every restart.",
     "Restore the old key from its copy `NAME-kept-...`.",

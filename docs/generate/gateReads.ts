@@ -92,7 +92,8 @@ export const CLUSTER_READS: readonly KubePermission[] = [
  * the number of snapshots that a Velero backup is complete. Without listing the workloads of all namespaces, it
  * looks for unsealers only in OpenBao's namespace, and says so. Without listing OpenEBS's volumes, it judges by
  * their StorageClass whether a second pod can mount them. Without the EndpointSlice of the API server, it does not know
- * on which port that server listens, and leaves the question to step network-probe.
+ * on which port that server listens, and leaves the question to step network-probe. Without listing the Kustomizations
+ * of all namespaces, it looks for other readers of a file in Git only among those beside the release's own.
  */
 export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("get", "nodes/proxy"),
@@ -102,6 +103,7 @@ export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("list", "zfsvolumes", "zfs.openebs.io"),
   ...permissions("list", "lvmvolumes", "local.openebs.io"),
   ...permissions("get", "endpointslices", "discovery.k8s.io"),
+  ...permissions("list", "kustomizations", "kustomize.toolkit.fluxcd.io"),
 ];
 
 function permissions(verb: string, resources: string, group = ""): KubePermission[] {

@@ -42,6 +42,7 @@ import { unsealerChecks } from "./workloads/unsealerChecks";
 import { workloadChecks } from "./workloads/workloadChecks";
 import { helmChecks } from "../deliveries/helm/helmChecks";
 import { editChecks } from "./editChecks";
+import { sharingChecks } from "./git/sharingChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
 export const checks: readonly Check[] = [
@@ -83,6 +84,7 @@ export const checks: readonly Check[] = [
   ...alertChecks,
   ...hardenChecks,
   ...accessChecks,
+  ...sharingChecks,
   ...admissionChecks,
   ...raftWriteChecks,
   ...successorChecks,

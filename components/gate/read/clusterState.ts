@@ -14,6 +14,7 @@ import { readAdmission, type AdmissionView } from "./cluster/readAdmission";
 import type { ArgoView } from "../deliveries/argocd/readArgo";
 import type { AutoscalerView } from "./raft/readAutoscalers";
 import type { CheckoutView } from "./readCheckout";
+import type { SharingView } from "./readSharing";
 import { readClaims, readNamespaced, readNodes } from "./readCluster";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
 import type { StorePlace, VolumeUser } from "./storage/readDataVolume";
@@ -224,6 +225,8 @@ export interface ClusterState extends FluxState {
   readonly pgpProblems: Observed<readonly PgpProblem[]>;
   /** The state of the Git checkout. Undefined if the config names no checkout. */
   readonly checkout: Observed<CheckoutView | undefined>;
+  /** Who else reads the files that this program commits to. Undefined if the config names no checkout. */
+  readonly sharing: Observed<SharingView | undefined>;
   readonly wantedSeal: Observed<WantedSealView>;
   /** How long reading the cluster took, in milliseconds. */
   readonly tookMs: number;

@@ -15,6 +15,7 @@ import { readAccess } from "./cluster/readAccess";
 import { readArgo } from "../deliveries/argocd/readArgo";
 import { readAutoscalers } from "./raft/readAutoscalers";
 import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
+import { readSharing } from "./readSharing";
 import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
 import { readGitKey } from "./keys/readGitKey";
@@ -76,6 +77,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
         config: textAt(valueOr(map, undefined), "data", CONFIG_KEY),
       }),
     ),
+    sharing: readSharing(reader),
     gitKey: readKeyInGit(reader, secretObject),
     pgpProblems: Promise.resolve(known(readPgpKeys(reader.config.harden?.shares?.pgpKeys ?? []).faults)),
     wantedSeal: observe("the files that the config key harden.seal names", reader.timeoutMs, () =>

@@ -28,6 +28,8 @@ const onDisk = [
   "git-checkout",
   "git-clean",
   "git-landing",
+  "shared-files",
+  "patch-applied",
   "key-copies",
   "key-copies-generation",
   "git-key-generation",

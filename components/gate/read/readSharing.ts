@@ -1,0 +1,42 @@
+import { readThisCluster } from "../../checkout/liveReaders";
+import { committedPaths, findSharedFiles, type FileSharing } from "../../checkout/sharedFiles";
+import { textAt } from "../../cluster/fields";
+import { migrationMethod } from "../../config/migrationMethod";
+import { LandRefusal } from "../../run/landRefusal";
+import { known, notKnown, type Observed } from "./observed";
+import type { Reader } from "./reader";
+
+/** The timeout for the search, as a multiple of the normal read timeout, because it may parse a large repository. */
+const SEARCH_TIMEOUT_FACTOR = 12;
+
+/** Who else reads the files that this program commits to. */
+export interface SharingView extends FileSharing {
+  /** The Flux Kustomization that applies the HelmRelease. */
+  readonly owner?: { readonly namespace: string; readonly name: string };
+}
+
+/** Searches the checkout. Returns undefined if the config names none. */
+export async function readSharing(reader: Reader): Promise<Observed<SharingView | undefined>> {
+  const { config } = reader;
+  const { git, replicas } = config;
+  if (git === undefined) return known(undefined);
+  const paths = committedPaths(git, { replicas, makesNewKeys: migrationMethod(config).makesNewKeys });
+  const seen = await reader.read(
+    "the other readers of the files in Git",
+    async (kube) => {
+      const here = await readThisCluster(kube, config);
+      const [namespace, name] = ["namespace", "name"].map((key) => textAt(here.owner, "metadata", key));
+      const isFlux = textAt(here.owner, "kind") === "Kustomization";
+      const owner = isFlux && namespace !== undefined && name !== undefined ? { namespace, name } : undefined;
+      return findSharedFiles(paths, here).then(
+        (sharing) => known({ ...sharing, ...(owner && { owner }) }),
+        (error: unknown) => {
+          if (error instanceof LandRefusal) return notKnown(error.message);
+          throw error;
+        },
+      );
+    },
+    SEARCH_TIMEOUT_FACTOR * reader.timeoutMs,
+  );
+  return seen.known ? seen.value : seen;
+}

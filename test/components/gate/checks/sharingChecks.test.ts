@@ -1,0 +1,260 @@
+import assert from "node:assert/strict";
+import { stringify } from "yaml";
+import { parseConfig } from "../../../../components/config/readConfig";
+import { sharingChecks } from "../../../../components/gate/checks/git/sharingChecks";
+import { argocdSource } from "../../../support/fixtures/argocdFixture";
+import {
+  configOf,
+  helmFixture,
+  JOURNAL,
+  journalOf,
+  OWNER,
+  raftFixtureAfter,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
+import { BASE, fluxKustomization, overlayRepository } from "../../../support/fixtures/overlayRepository";
+import { printed } from "../../../support/printed";
+
+type Files = Record<string, string | undefined>;
+
+const PATCH = "apps/staging/openbao-raft-patch.yaml";
+const WAIVER = { check: "shared-files", reason: "Production is disposable", expires: "2026-12-01" };
+const HARDEN = { seal: { stanza: "seal.hcl" }, keepKeyIn: "old-key" };
+
+interface Case {
+  readonly fixture?: GateFixture;
+  readonly files?: Files;
+  readonly git?: object;
+  readonly config?: object;
+  /** The path of the Kustomization that applies the HelmRelease. */
+  readonly path?: string;
+}
+
+async function judge({
+  fixture = standaloneFixture(),
+  files,
+  git,
+  config,
+  path = "./apps/staging",
+}: Case = {}) {
+  if (fixture.kube.peek(OWNER) !== undefined) fixture.patch(OWNER, fluxKustomization(path, "infra"));
+  const { checkout } = overlayRepository(files);
+  const values = { stage: "network", git: { checkout, helmRelease: BASE, ...git }, ...config };
+  const { report } = await fixture.gate(configOf(values), sharingChecks);
+  const [shared, patch] = ["shared-files", "patch-applied"].map((id) => {
+    const { outcome, judgement, remedy } = report.rows.find(({ check }) => check.id === id)!;
+    return { outcome, found: judgement.found, remedy: printed(remedy) };
+  });
+  return { shared: shared!, patch: patch! };
+}
+
+/** Three voters, and a journal that ends with this entry of step land-git. */
+function afterLandGit(observed: Record<string, unknown>): GateFixture {
+  const fixture = raftFixtureAfter("verify");
+  const entry = { time: "2026-11-24T08:59:00.000Z", holder: "me", step: "land-git", beat: "done", observed };
+  return fixture.patch(JOURNAL, {
+    data: { "2026-11-24T085900.000Z.0.land-git.done": JSON.stringify(entry) },
+  });
+}
+
+describe("the check shared-files (F121)", () => {
+  it("refuses the first preview, names the other overlay, and proposes a patch in this cluster's", async () => {
+    const { shared } = await judge();
+    assert.equal(shared.outcome, "FAIL");
+    assert.match(shared.found, /^apps\/base\/release\.yaml is also read by .*apps\/production$/);
+    assert.ok(shared.remedy.includes(`git.patch ${PATCH}`), shared.remedy);
+  });
+
+  it("passes once the proposed patch is configured", async () => {
+    const { shared, patch } = await judge({ git: { patch: PATCH } });
+    assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "PASS"]);
+  });
+
+  it("passes for a repository with one cluster", async () => {
+    const { shared, patch } = await judge({ files: { "apps/production/kustomization.yaml": undefined } });
+    assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "NONE"]);
+  });
+
+  it("proposes the patch of the HelmRelease that the overlay has already", async () => {
+    const patchOf = (name: string) =>
+      stringify({ apiVersion: "helm.toolkit.fluxcd.io/v2", kind: "HelmRelease", metadata: { name } });
+    const files = {
+      "apps/staging/kustomization.yaml":
+        "resources: [../base]\npatches: [{ path: bao.yaml }, { path: other.yaml }]\n",
+      "apps/staging/bao.yaml": patchOf("openbao"),
+      "apps/staging/other.yaml": patchOf("velero"),
+    };
+    assert.match((await judge({ files })).shared.remedy, /git\.patch apps\/staging\/bao\.yaml/);
+  });
+
+  describe("where two clusters have the same path and no overlay", () => {
+    const files = {
+      "apps/staging/kustomization.yaml": undefined,
+      "apps/production/kustomization.yaml": undefined,
+      "clusters/staging/infra.yaml": stringify(fluxKustomization("./apps/base", "infra")),
+      "clusters/production/infra.yaml": stringify(fluxKustomization("./apps/base", "infra")),
+    };
+
+    it("shows how to make an overlay", async () => {
+      const { shared } = await judge({ files, path: "./apps/base" });
+      assert.equal(shared.outcome, "FAIL");
+      assert.match(shared.remedy, /resources:\n.*BASE[^]*spec\.path of Kustomization flux-system\/infra/);
+      assert.doesNotMatch(shared.remedy, /kubectl/);
+    });
+
+    it("also shows how to change the paused Kustomization after the cutover", async () => {
+      const { shared } = await judge({ files, path: "./apps/base", fixture: raftFixtureAfter("verify") });
+      assert.match(shared.remedy, /kubectl .*patch kustomizations\S* infra/);
+    });
+  });
+
+  it("names the other files that are shared, each with a place of its own", async () => {
+    const files = {
+      "apps/base/kustomization.yaml": "resources: [release.yaml, floor.yaml, variables.yaml]\n",
+      "apps/base/floor.yaml": "kind: ClusterPolicy\n",
+      "apps/base/variables.yaml": "kind: ConfigMap\n",
+    };
+    const git = {
+      patch: PATCH,
+      networkPolicy: "apps/base/policy.yaml",
+      replicaFloor: "apps/base/floor.yaml",
+      variables: "apps/base/variables.yaml",
+    };
+    const { shared } = await judge({ files, git });
+    assert.match(
+      shared.found,
+      /variables\.yaml and .*base\/kustomization\.yaml and .*floor\.yaml are also read by/,
+    );
+    assert.match(shared.remedy, /git\.networkPolicy apps\/staging\/openbao-raft-network-policy\.yaml/);
+    assert.match(shared.remedy, /git\.replicaFloor apps\/staging\/openbao-raft-floor\.yaml/);
+    assert.match(shared.remedy, /config rm .*git\.variables/);
+  });
+
+  it("leaves out the replica floor of a migration to one node, which does not edit it", async () => {
+    const files = {
+      "apps/base/kustomization.yaml": "resources: [release.yaml, floor.yaml]\n",
+      "apps/base/floor.yaml": "{}\n",
+    };
+    const git = { patch: PATCH, replicaFloor: "apps/base/floor.yaml" };
+    assert.equal((await judge({ files, git, config: { replicas: 1 } })).shared.outcome, "PASS");
+  });
+
+  it("names both overlays with plain Helm, where nothing shows which is this cluster's", async () => {
+    const files = {
+      "apps/base/kustomization.yaml": "configMapGenerator: [{ name: values, files: [values.yaml] }]\n",
+      "apps/base/values.yaml": "{}\n",
+    };
+    const git = { helmRelease: undefined, values: "apps/base/values.yaml" };
+    const { shared } = await judge({ fixture: helmFixture(), files, git, config: { delivery: "helm" } });
+    assert.match(shared.found, /read by several installations: .*apps\/production.*apps\/staging/);
+    assert.match(
+      shared.remedy,
+      /pass it to every Helm upgrade of this cluster, after apps\/base\/values\.yaml/,
+    );
+  });
+
+  it("asks a user of Argo CD for a values file of this cluster's own", async () => {
+    const application = (name: string) =>
+      stringify({
+        apiVersion: "argoproj.io/v1alpha1",
+        kind: "Application",
+        metadata: { name },
+        spec: { source: { path: "chart" }, destination: { name, namespace: "openbao" } },
+      });
+    const files = {
+      "chart/Chart.yaml": "name: a\n",
+      "chart/values.yaml": "{}\n",
+      "a.yaml": application("a"),
+      "b.yaml": application("b"),
+    };
+    const git = { helmRelease: undefined, values: "chart/values.yaml" };
+    const { shared } = await judge({ fixture: argocdSource(), files, git, config: { delivery: "argocd" } });
+    assert.equal(shared.outcome, "FAIL");
+    assert.match(shared.remedy, /helm\.valueFiles[^]*git\.values VALUE/);
+  });
+
+  it("accepts a waiver as the user's consent", async () => {
+    assert.equal((await judge({ config: { waivers: [WAIVER] } })).shared.outcome, "WAIVED");
+  });
+
+  it("lets a migration that is past the cutover go on, and blocks only stage land", async () => {
+    const outcomeOf = async (stage: string) =>
+      (await judge({ fixture: raftFixtureAfter("cutover"), config: { stage } })).shared.outcome;
+    assert.deepEqual([await outcomeOf("verify"), await outcomeOf("land")], ["WARN", "FAIL"]);
+  });
+
+  for (const [title, observed, outcome] of [
+    ["only warns if release 1.4.0 has made the commits, which wait for their merge", { branch: "b" }, "WARN"],
+    ["only warns if the shared file has been committed already", { branch: "b", files: [BASE] }, "WARN"],
+    ["blocks if the earlier commits went to a patch", { branch: "b", files: [PATCH] }, "FAIL"],
+    ["blocks if the earlier run had no checkout", { values: "on the screen" }, "FAIL"],
+  ] as const) {
+    it(title, async () => {
+      const { shared } = await judge({ fixture: afterLandGit(observed), config: { stage: "land" } });
+      assert.equal(shared.outcome, outcome);
+    });
+  }
+
+  it("does not apply after stage land, until stage harden has values to commit", async () => {
+    const outcomeOf = async (config: object) =>
+      (await judge({ fixture: raftFixtureAfter("land"), config })).shared.outcome;
+    assert.equal(await outcomeOf({ stage: "land" }), "NONE");
+    assert.equal(await outcomeOf({ stage: "harden", harden: HARDEN }), "FAIL");
+  });
+
+  it("only warns if stage harden waits for its merge", async () => {
+    const { data } = journalOf(["seal-values", "refused", { merge: { stage: "harden" } }]);
+    const fixture = raftFixtureAfter("land").patch(JOURNAL, { data });
+    assert.equal(
+      (await judge({ fixture, config: { stage: "harden", harden: HARDEN } })).shared.outcome,
+      "WARN",
+    );
+  });
+
+  it("does not apply if the checkout is missing, which another check reports", async () => {
+    assert.equal((await judge({ git: { checkout: "/nonexistent" } })).shared.outcome, "NONE");
+  });
+});
+
+describe("the check patch-applied (F69)", () => {
+  it("refuses a patch in the other cluster's overlay, even if shared files are waived", async () => {
+    const { patch } = await judge({
+      git: { patch: "apps/production/raft.yaml" },
+      config: { waivers: [WAIVER] },
+    });
+    assert.equal(patch.outcome, "FAIL");
+    assert.ok(patch.remedy.includes(`git.patch ${PATCH}`), patch.remedy);
+  });
+
+  it("refuses a patch in an overlay that this cluster does not read yet", async () => {
+    assert.equal((await judge({ git: { patch: PATCH }, path: "./apps/base" })).patch.outcome, "FAIL");
+  });
+
+  it("refuses a patch whose nearest kustomization does not have the HelmRelease", async () => {
+    const files = {
+      "apps/staging/kustomization.yaml": "resources: [../base, extra]\n",
+      "apps/staging/extra/kustomization.yaml": "resources: []\n",
+    };
+    assert.equal(
+      (await judge({ files, git: { patch: "apps/staging/extra/raft.yaml" } })).patch.outcome,
+      "FAIL",
+    );
+  });
+});
+
+describe("the config key git.patch", () => {
+  const findings = (values: object) => JSON.stringify(parseConfig({ stage: "network", ...values }));
+
+  it("must differ from the file that it overrides", () => {
+    assert.match(
+      findings({ git: { checkout: ".", helmRelease: "a.yaml", patch: "./a.yaml" } }),
+      /a second file/,
+    );
+  });
+
+  it("is refused with Argo CD, where git.values names the cluster's own file", () => {
+    const git = { checkout: ".", values: "a.yaml", patch: "b.yaml" };
+    assert.match(findings({ delivery: "argocd", git }), /git\.patch.*because delivery is argocd/);
+  });
+});
