@@ -1,5 +1,7 @@
+import { ONLY_FOR_MIGRATED_SERVERS } from "../chart/modes";
 import { deliveryOf } from "../release/deliveryOf";
-import { amount } from "../text/text";
+import { amount, clean } from "../text/text";
+import { describeSharing, type SharedFile } from "./sharedFiles";
 import type { ReleaseName } from "../release/release";
 import { lastDone, type JournalEntry } from "../cluster/journal";
 
@@ -14,6 +16,8 @@ export interface PullRequest {
   /** The subjects of the commits, oldest first. */
   readonly themes: readonly string[];
   readonly files: readonly string[];
+  /** The changed files that other clusters read too. @default none */
+  readonly shared?: readonly SharedFile[] | "unknown";
   /** The journal of the migration. It contains no secrets. */
   readonly journal: readonly JournalEntry[];
 }
@@ -28,6 +32,7 @@ export function pullRequestText(request: PullRequest): string {
   return [
     `# Run OpenBao \`${namespace}/${release}\` on Raft with ${amount(replicas, "node")}`,
     "",
+    ...otherReadersSection(request.shared ?? []),
     ...why,
     "",
     "## Changes",
@@ -41,11 +46,30 @@ export function pullRequestText(request: PullRequest): string {
     "",
     ...merge(branch),
     "",
+    `${ONLY_FOR_MIGRATED_SERVERS} This program cannot see who reads these files from another repository or a pipeline.`,
+    "",
     "**Do not revert this to roll back.** With the old values the server would start on the old file storage, where everything",
     "written since the migration is missing. To roll back, ask the people who ran the migration. The old file storage, its",
     "volume and the key Secret are unchanged.",
     "",
   ].join("\n");
+}
+
+function otherReadersSection(shared: readonly SharedFile[] | "unknown"): string[] {
+  if (shared.length === 0) return [];
+  const asCode = (text: string): string => `\`${clean(text, 1024).replaceAll("`", "'")}\``;
+  return [
+    ...(shared === "unknown"
+      ? ["**The search for other clusters that read these files has failed.**"]
+      : [
+          "**This changes other clusters, too.**",
+          "",
+          ...describeSharing(shared, asCode).map((line) => `- ${line}.`),
+        ]),
+    "",
+    "Merge it only if each other reader is disposable or has been migrated.",
+    "",
+  ];
 }
 
 /** Summarises the main checks. It takes only numbers from the journal, whose texts may name a secret. */

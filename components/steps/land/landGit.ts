@@ -3,7 +3,7 @@
 // the checkout's .git folder. The branch is pushed only if the config says so. Without a checkout, the values
 // are printed instead.
 import { writeFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { normalize, resolve } from "node:path";
 import { mutating } from "../../cluster/failpoint";
 import type { JournalEntry } from "../../cluster/journal";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -12,10 +12,13 @@ import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile";
 import { git, pushBranch } from "../../checkout/git";
 import { land, type LandPlan, type LandResult } from "../../checkout/landing";
 import { landPlan } from "../../checkout/landPlan";
+import { readThisCluster } from "../../checkout/liveReaders";
+import { committedPaths, findSharedFiles } from "../../checkout/sharedFiles";
+import { LandRefusal } from "../../run/landRefusal";
 import { livePolicies } from "../../checkout/livePolicies";
 import { addedServiceValues, ownedValues } from "../../release/values/serviceValues";
 import { differenceLine, valueDifferences } from "../../release/values/valueDifferences";
-import { pullRequestText } from "../../checkout/pullRequest";
+import { pullRequestText, type PullRequest } from "../../checkout/pullRequest";
 import { showValuesToKeep } from "./keptValues";
 import { convertLandRefusal } from "./landRefused";
 import { effectiveValues } from "../../release/release";
@@ -38,6 +41,7 @@ declare module "../../cluster/stepFacts" {
         values: string;
         branch: string;
         commits: readonly string[];
+        files: readonly string[];
         head: string;
         pushed: boolean;
       };
@@ -96,26 +100,53 @@ export const landGit: Step<"land-git", typeof READS, Facts<"land-git">> = {
           "F69",
         );
       }
-      await writePullRequest(ctx, plan, result);
+      await writePullRequest(ctx, plan, result, await sharedAmong(ctx, checkout, result));
       const pushed = ctx.input.git?.push === true;
       if (pushed) {
         await ctx.lease.assertHeld();
         await pushBranch(plan.checkout, result.branch, result.head);
       }
-      return { branch: result.branch, commits: result.commits, head: result.head, pushed };
+      const { branch, commits, files, head } = result;
+      return { branch, commits, files, head, pushed };
     });
   },
 
   verify: verifiedByAct,
 };
 
-async function writePullRequest(ctx: StepContext, plan: LandPlan, result: LandResult): Promise<void> {
+/**
+ * Returns the committed files that other clusters read, for the pull request. The gate lets a run get here with such
+ * files, or with a search that fails, only if the user has waived its check.
+ */
+async function sharedAmong(
+  { kube, input }: StepContext,
+  git: NonNullable<StepContext<"git">["input"]["git"]>,
+  { files }: LandResult,
+): Promise<PullRequest["shared"]> {
+  const { replicas, method } = input;
+  const paths = committedPaths(git, { replicas, makesNewKeys: method.makesNewKeys });
+  const written = files.map((file) => normalize(file));
+  try {
+    const { shared } = await findSharedFiles(paths, await readThisCluster(kube, input));
+    return shared.filter(({ key, file }) => key === "keySecret" || written.includes(file));
+  } catch (error) {
+    if (error instanceof LandRefusal) return "unknown";
+    throw error;
+  }
+}
+
+async function writePullRequest(
+  ctx: StepContext,
+  plan: LandPlan,
+  result: LandResult,
+  shared: PullRequest["shared"],
+): Promise<void> {
   const checkout = resolve(plan.checkout);
   const journal = await ctx.journal.entries();
   const { release, namespace, replicas, delivery } = ctx.input;
   const { themes, files } = withKeyCopy(result, await ctx.journal.done("git-keys"));
   const text = pullRequestText({
-    ...{ ...result, themes, files, release, namespace, replicas, journal },
+    ...{ ...result, themes, files, release, namespace, replicas, journal, shared },
     ...(delivery !== undefined && { delivery }),
   });
   const file = resolve(checkout, await git(checkout, "rev-parse", "--git-path", PULL_REQUEST_FILE));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
-import { pullRequestText } from "../../../components/checkout/pullRequest";
+import { pullRequestText, type PullRequest } from "../../../components/checkout/pullRequest";
 
 const entry = (
   step: string,
@@ -18,7 +18,7 @@ const JOURNAL = [
   entry("carry", "done", { entries: 10 }),
   entry("compare-verify", "done", { lost: 0, note: "a | b\n<script> `x`" }),
 ];
-const text = (journal: readonly JournalEntry[] = JOURNAL) =>
+const text = (journal: readonly JournalEntry[] = JOURNAL, shared: PullRequest["shared"] = []) =>
   pullRequestText({
     release: "openbao",
     namespace: "vault",
@@ -27,15 +27,31 @@ const text = (journal: readonly JournalEntry[] = JOURNAL) =>
     themes: ["feat(openbao): ask for 3 replicas", "feat(openbao): run on Raft with 3 nodes"],
     files: ["k8s/vars.yaml"],
     journal,
+    shared,
   });
 
 describe("the text for the pull request", () => {
+  it("names the other readers of a shared file directly below its title, as plain text (F121)", () => {
+    const others = ["the overlay `x` <b>\n# prod"];
+    const lines = text(JOURNAL, [
+      { key: "helmRelease", file: "base.yaml", others, isOwnUnknown: false },
+    ]).split("\n");
+    assert.equal(lines[2], "**This changes other clusters, too.**");
+    assert.match(lines[4]!, /^- `base\.yaml` is also read by `the overlay 'x' <b>[^`]*prod`\.$/);
+    assert.doesNotMatch(text(), /changes other clusters/);
+  });
+
+  it("says so if the search for other readers has failed", () => {
+    assert.match(text(JOURNAL, "unknown").split("\n")[2]!, /search for other clusters .* has failed/);
+  });
+
   it("names themes, files, what was verified, and warns of a revert", async () => {
     for (const part of [
       "# Run OpenBao `vault/openbao` on Raft with 3 nodes",
       "- feat(openbao): ask for 3 replicas\n- feat(openbao): run on Raft with 3 nodes",
       "- `k8s/vars.yaml`",
       "- All 10 storage entries were copied",
+      "must not reach another server that has not been migrated",
       "Do not revert this to roll back",
     ]) {
       assert.equal(text().includes(part), true, part);

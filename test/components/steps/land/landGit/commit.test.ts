@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { existsSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { land } from "../../../../../components/checkout/landing";
 import { networkPolicyObject } from "../../../../../components/cluster/raftPolicyObjects";
 import { Refused } from "../../../../../components/run/step";
 import { landGit } from "../../../../../components/steps/land/landGit";
-import { RAFT_POLICY_FILE, REPLICA_FLOOR_FILE } from "../../../../../rehearsal/source/platformFiles";
+import {
+  LOCAL_FOLDERS,
+  PLATFORM_TREE,
+  RAFT_POLICY_FILE,
+  REPLICA_FLOOR_FILE,
+} from "../../../../../rehearsal/source/platformFiles";
 import { LandingCheckout } from "../../../../support/fixtures/landingCheckout";
 import { RELEASE } from "../../../../support/fixtures/gateFixture";
 import { StepFixture } from "../../../../support/fixtures/stepContext";
@@ -66,6 +71,20 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
     const text = readFileSync(file, "utf8");
     assert.match(text, /NetworkPolicy openbao-raft; already applied in the cluster/);
     assert.ok(text.includes(`- \`${RAFT_POLICY_FILE}\``) && text.includes(REPLICA_FLOOR_FILE));
+  });
+
+  it("names the overlay that reads the same files at the top of the pull request, and records the files (F121)", async () => {
+    for (const folder of LOCAL_FOLDERS)
+      cpSync(join(PLATFORM_TREE, folder), join(made.plan.checkout, folder), { recursive: true });
+    made.git("add", ".");
+    made.commitAll();
+    const { observed } = await run();
+    const text = made.read(".git/openbao-raft-pull-request.md");
+    assert.match(
+      text,
+      /^# .*\n\n\*\*This changes other clusters, too\.\*\*\n\n- .*helm-release\.yaml.*providers\/docker/,
+    );
+    assert.ok((observed["files"] as string[]).includes(made.plan.helmRelease));
   });
 
   it("commits the values that step service-values has added", async () => {
