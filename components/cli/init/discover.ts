@@ -25,7 +25,9 @@ import { renderedConfig } from "../../release/liveRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/record/helmName";
 import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
-import type { ValuesSource } from "../../release/landing";
+import { readThisCluster } from "../../checkout/liveReaders";
+import { textAt } from "../../cluster/fields";
+import type { GitSource } from "./gitCheckout";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import type { Settings } from "../../run/storedSettings";
 import { readReleaseJournal } from "../../run/releaseJournal";
@@ -52,8 +54,8 @@ export interface Discovered extends FoundServer {
   readonly hasSubcharts?: boolean;
   /** The namespace in which plain Helm keeps the release, if that is not the server's. */
   readonly helmNamespace?: string;
-  /** Where the tool takes the Helm values from, if the delivery can tell. So far only Argo CD's can. */
-  readonly argoCd?: ValuesSource;
+  /** Present if Argo CD or a Flux Kustomization takes the Helm values from Git. */
+  readonly gitSource?: GitSource;
   readonly storage?: string;
   /** Present if the listener uses TLS. It is empty if no Secret with the listener's CA was found. */
   readonly tls?: Partial<TlsConfig>;
@@ -125,6 +127,8 @@ export async function discover(
   // than the one that contains the data. The diagnosis reports such a mismatch.
   const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
   const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
+  const here = await read(() => readThisCluster(kube, config));
+  const followsGit = argoCd !== undefined || textAt(here?.owner, "kind") === "Kustomization";
   const helmRelease = helmOwnerOf(statefulSet);
   const externalSecrets = migration ? [] : await findExternalSecrets(kube, server, keySecret?.name);
   const other = (await read(() => readReleaseJournal(kube, server)))?.other;
@@ -141,7 +145,7 @@ export async function discover(
     ...(deliveryFacts?.subcharts && { hasSubcharts: true }),
     ...(deliveryFacts?.helmNamespace &&
       !deliveryFacts.tool && { helmNamespace: deliveryFacts.helmNamespace }),
-    ...(argoCd && { argoCd }),
+    ...(here && followsGit && { gitSource: { here, argoCd } }),
     ...(storage && { storage }),
     ...((hasTls || tls) && { tls: tls ?? {} }),
     ...(seal && { seal }),

@@ -174,7 +174,7 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
   if (!isHealthy) print(["", ...trouble, ...warningLines(diagnosis)].join("\n"));
   const answers = {
     ...(await askForTokenFile(found, isTTY ? await askForKeyFile(found, given, DIALOGUE) : given)),
-    git: found.argoCd && isTTY ? await askForCheckout(found.argoCd, asked.folder) : undefined,
+    git: found.gitSource && isTTY ? await askForCheckout(found.gitSource, asked.folder) : undefined,
   };
   const isLoggedIn = await asked.logIn();
   const stack = await chooseStackName(asked.stack, await takenNames(asked, isLoggedIn), DIALOGUE);

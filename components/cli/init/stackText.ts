@@ -33,9 +33,11 @@ export interface KeyFileAnswer {
   readonly hasRootToken: boolean;
 }
 
-/** The config key `git`, with either `values` or `application`. */
+/** The config key `git`, with one of `helmRelease`, `values` and `application`. */
 export interface GitAnswer {
   readonly checkout: string;
+  readonly helmRelease?: string;
+  readonly patch?: string;
   readonly values?: string;
   readonly application?: string;
 }

@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { mkdirSync, realpathSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
-import { askForCheckout, deriveGitConfig } from "../../../../components/cli/init/gitCheckout";
+import { askForCheckout, deriveGitConfig, type GitSource } from "../../../../components/cli/init/gitCheckout";
 import type { ServerApplication } from "../../../../components/release/argocd/serverApplication";
 import { valuesSource } from "../../../../components/release/argocd/valuesSource";
 import { gitIn } from "../../../support/fixtures/gitTemplate";
+import { BASE, fluxKustomization, overlayRepository } from "../../../support/fixtures/overlayRepository";
 import { tempFolder } from "../../../support/tempFolder";
 
 const repoURL = "https://git.example/me/Platform";
@@ -32,6 +33,11 @@ const withFiles = (valueFiles: string[], helm = {}, url = repoURL): ServerApplic
 const ONE_FILE = withFiles(["$git/bao/a.yaml"]);
 const INLINE = withFiles(["$git/bao/a.yaml"], { values: SERVER });
 const MANIFEST = stringify(INLINE.application);
+
+const argoCdSource = (found: ServerApplication): GitSource => ({
+  argoCd: valuesSource(found),
+  here: { release: "bao", namespace: "bao", objects: [found.application], owner: found.application },
+});
 
 function cloneWith(files: Readonly<Record<string, string>> = {}): string {
   const folder = realpathSync(tempFolder("clone"));
@@ -78,7 +84,7 @@ describe("the config key git that init derives for Argo CD", () => {
   ] as const)
     it(`names ${title}, from any folder of the clone`, async () => {
       const checkout = cloneWith(files);
-      assert.deepEqual(await deriveGitConfig(valuesSource(found), join(checkout, "bao"), "."), {
+      assert.deepEqual(await deriveGitConfig(argoCdSource(found), join(checkout, "bao"), "."), {
         checkout,
         ...expected,
       });
@@ -94,16 +100,16 @@ describe("the config key git that init derives for Argo CD", () => {
     [INLINE, { "eu.yaml": MANIFEST, "us.yaml": MANIFEST }, /both eu\.yaml and us\.yaml/],
   ] as const)
     it(`says why it cannot: ${why.source}`, () =>
-      assert.rejects(deriveGitConfig(valuesSource(found), cloneWith(files), "."), why));
+      assert.rejects(deriveGitConfig(argoCdSource(found), cloneWith(files), "."), why));
 
   it("accepts a project inside the clone only if Git ignores it", async () => {
     const checkout = cloneWith({ ".gitignore": "ignored/\n", "ignored/file": "" });
     await assert.rejects(
-      deriveGitConfig(valuesSource(ONE_FILE), checkout, join(checkout, "bao")),
+      deriveGitConfig(argoCdSource(ONE_FILE), checkout, join(checkout, "bao")),
       /inside that clone/,
     );
     assert.equal(
-      (await deriveGitConfig(valuesSource(ONE_FILE), checkout, join(checkout, "ignored"))).checkout,
+      (await deriveGitConfig(argoCdSource(ONE_FILE), checkout, join(checkout, "ignored"))).checkout,
       checkout,
     );
   });
@@ -112,7 +118,7 @@ describe("the config key git that init derives for Argo CD", () => {
 describe("the question for the clone", () => {
   async function answering(...typed: string[]) {
     const screen: string[] = [];
-    const answer = await askForCheckout(valuesSource(ONE_FILE), ".", {
+    const answer = await askForCheckout(argoCdSource(ONE_FILE), ".", {
       ask: (question) => (screen.push(question), Promise.resolve(typed.shift())),
       show: (text) => void screen.push(...text.split("\n")),
     });
@@ -132,5 +138,50 @@ describe("the question for the clone", () => {
     const { answer, screen } = await answering(join(tempFolder("empty"), "missing"), cloneWith());
     assert.match(screen.join(" "), /it is not a Git clone/);
     assert.equal(answer?.values, "bao/a.yaml");
+  });
+});
+
+describe("the config key git that init proposes for Flux (F121)", () => {
+  async function propose(files: Record<string, string | undefined> = {}, path = "./apps/staging") {
+    const owner = fluxKustomization(path);
+    const here = { release: "openbao", namespace: "openbao", objects: [owner], owner };
+    const typed = [overlayRepository(files).checkout];
+    const screen: string[] = [];
+    const answer = await askForCheckout({ here }, ".", {
+      ask: () => Promise.resolve(typed.shift()),
+      show: (text) => void screen.push(text),
+    });
+    return {
+      files: answer && [answer.helmRelease, answer.patch],
+      screen: screen.join(" ").replace(/\s+/g, " "),
+    };
+  }
+
+  it("has a patch in this cluster's overlay if another overlay reads the HelmRelease", async () => {
+    const { files, screen } = await propose();
+    assert.deepEqual(files, [BASE, "apps/staging/openbao-raft-patch.yaml"]);
+    assert.match(screen, /also read by .*apps\/production\. So the last stage will leave that file alone/);
+  });
+
+  it("has only the HelmRelease's file if the repository has one cluster", async () => {
+    assert.deepEqual((await propose({ "apps/production/kustomization.yaml": undefined })).files, [
+      BASE,
+      undefined,
+    ]);
+  });
+
+  it("names this cluster's copy if each cluster has its own HelmRelease", async () => {
+    const copy = readFileSync(join(overlayRepository().checkout, BASE), "utf8");
+    const own = {
+      "apps/staging/kustomization.yaml": "resources: [bao.yaml]\n",
+      "apps/staging/bao.yaml": copy,
+    };
+    assert.deepEqual((await propose(own)).files, ["apps/staging/bao.yaml", undefined]);
+  });
+
+  it("is left out if the clone does not have the HelmRelease", async () => {
+    const { files, screen } = await propose({ [BASE]: undefined });
+    assert.equal(files, undefined);
+    assert.match(screen, /no file from which this cluster gets HelmRelease openbao/);
   });
 });

@@ -231,7 +231,7 @@ describe("the config that init writes for a user who names a clone", () => {
         await discover(kube, "eu", { namespace: "openbao", release: "openbao" }, (_config, read) =>
           read(access),
         )
-      ).argoCd?.application;
+      ).gitSource?.argoCd?.application;
     const fixture = argocdSource();
     assert.deepEqual(await applicationOf(fixture), await fixture.kube.get(APPLICATION));
     assert.equal(await applicationOf(standaloneFixture()), undefined);

@@ -1,0 +1,100 @@
+// Finds the file from which an Argo CD Application takes the server's Helm values. It changes nothing in the clone.
+import { readCommittedFile } from "../../checkout/changeSet";
+import { git } from "../../checkout/git";
+import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit";
+import { plain, yamlFile } from "../../checkout/yamlFile";
+import { at, nameOf, textAt } from "../../cluster/fields";
+import type { ValuesSource } from "../../release/landing";
+import { raftLayer } from "../../release/values/raftLayer";
+import { LandRefusal } from "../../run/landRefusal";
+import { filesContaining } from "./cloneSearch";
+import type { GitAnswer } from "./stackText";
+import { MODE_SECTIONS } from "../../chart/modes";
+import { valueIn, VALUES } from "../../chart/values";
+
+const TRIAL_VALUES = raftLayer('storage "raft" {}\n');
+
+/**
+ * Finds the committed file with the server's values, and tries the edit of stage land in memory.
+ * @throws Error that says why the clone cannot be used
+ */
+export async function findArgoCdFile(
+  found: ValuesSource,
+  checkout: string,
+): Promise<Pick<GitAnswer, "values" | "application">> {
+  const values = await findValuesFile(found, checkout);
+  const file = values ?? (await findManifest(nameOf(found.application), checkout));
+  const edit = values === undefined ? applicationEdit : valuesFileEdit;
+  edit((await readCommittedFile(checkout, "HEAD", file)) ?? "", file, found.overrideFor(TRIAL_VALUES));
+  return values === undefined ? { application: file } : { values };
+}
+
+/** Returns the last values file that configures the server, or undefined if the values belong into the Application. */
+async function findValuesFile(found: ValuesSource, checkout: string): Promise<string | undefined> {
+  const { valuePaths } = found.overrideFor({});
+  const sets = (values: unknown, name: string): boolean =>
+    valuePaths.some((above) => valueIn(at(values, ...above), name) !== undefined);
+  const inline = found.inlineValues();
+  // Inline values override every file.
+  if (MODE_SECTIONS.some((name) => sets(inline, name))) return undefined;
+  const remotes = (await git(checkout, "remote", "--verbose"))
+    .split("\n")
+    .map((line) => repositoryName(line.replace(/ \(\w+\).*$/, "")));
+  const present: string[] = [];
+  for (const { repoUrl, path, isOptional } of found.files().reverse()) {
+    const repository = repositoryName(repoUrl);
+    if (!remotes.includes(repository)) {
+      if (isOptional) continue;
+      throw new Error(
+        `Argo CD reads ${path} from the repository "${repository}", which is not a remote of this clone`,
+      );
+    }
+    const text = await readCommittedFile(checkout, "HEAD", path);
+    if (text === undefined) {
+      if (isOptional) continue;
+      throw new Error(`its current commit has no file ${path}. Check out the branch that Argo CD follows`);
+    }
+    if (yamlFile(text, path).documents.some((one) => sets(plain(one), VALUES.server))) return path;
+    present.push(path);
+  }
+  return sets(inline, VALUES.server) ? undefined : present[0];
+}
+
+/** Only the last part of a URL is compared, because Argo CD often reaches a repository at another address than its user. */
+function repositoryName(url: string): string {
+  return (
+    url
+      .replace(/\/?(?:\.git)?\/*$/, "")
+      .split(/[/:]/)
+      .at(-1) ?? ""
+  ).toLowerCase();
+}
+
+async function findManifest(name: string, checkout: string): Promise<string> {
+  const files: string[] = [];
+  for (const file of await filesContaining(checkout, "argoproj.io/", name)) {
+    if (hasApplication((await readCommittedFile(checkout, "HEAD", file)) ?? "", name)) files.push(file);
+  }
+  const [only, another] = files;
+  if (only === undefined)
+    throw new Error(
+      `its current commit has neither a values file of Application ${name} nor its manifest. A template or an ApplicationSet cannot be edited`,
+    );
+  if (another !== undefined)
+    throw new Error(
+      `Application ${name} is in both ${only} and ${another}, so it is not clear which one to edit`,
+    );
+  return only;
+}
+
+function hasApplication(text: string, name: string): boolean {
+  try {
+    return yamlFile(text, "")
+      .documents.map(plain)
+      .some((one) => textAt(one, "kind") === "Application" && nameOf(one) === name);
+  } catch (error) {
+    // A Helm template is not YAML.
+    if (error instanceof LandRefusal) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,48 @@
+// Derives the config key `git` for a HelmRelease that a Flux Kustomization applies. It changes nothing in the clone.
+import { committedTexts } from "../../checkout/changeSet";
+import { findReaders } from "../../checkout/readers/findReaders";
+import { readReleaseDocument } from "../../checkout/releaseDocument";
+import type { LiveInstallation } from "../../checkout/sharedFiles";
+import { at } from "../../cluster/fields";
+import { helmReleaseOf } from "../../release/release";
+import { LandRefusal } from "../../run/landRefusal";
+import { filesContaining } from "./cloneSearch";
+
+/**
+ * Returns the committed file from which this cluster gets its HelmRelease.
+ * @throws Error if the clone has no such file, or several
+ */
+export async function findHelmReleaseFile(checkout: string, here: LiveInstallation): Promise<string> {
+  const { name } = helmReleaseOf({ ...here, helmRelease: here.ref });
+  const texts = await committedTexts(
+    checkout,
+    "HEAD",
+    await filesContaining(checkout, "helm.toolkit.fluxcd.io/", name),
+  );
+  const candidates = [...texts]
+    .filter(([file, text]) => definesRelease(file, text, here))
+    .map(([file]) => file);
+  const readers = await findReaders(checkout, "HEAD", candidates, here);
+  const patches = readers.flatMap(({ ownPatches }) => ownPatches);
+  const [only, another] = readers
+    .filter(({ file, isReadHere }) => isReadHere !== false && !patches.includes(file))
+    .map(({ file }) => file);
+  if (only === undefined)
+    throw new Error(`its current commit has no file from which this cluster gets HelmRelease ${name}`);
+  if (another !== undefined)
+    throw new Error(
+      `HelmRelease ${name} is in both ${only} and ${another}, so it is not clear which one to edit`,
+    );
+  return only;
+}
+
+/** A patch of the HelmRelease has the same kind and name, but as a rule it does not name the chart. */
+function definesRelease(file: string, text: string, here: LiveInstallation): boolean {
+  try {
+    const { object } = readReleaseDocument(text, file, { ...here, patch: file });
+    return (at(object, "spec", "chart", "spec", "chart") ?? at(object, "spec", "chartRef")) !== undefined;
+  } catch (error) {
+    if (error instanceof LandRefusal) return false;
+    throw error;
+  }
+}
