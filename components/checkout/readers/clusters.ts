@@ -18,12 +18,15 @@ export class Clusters {
   private readonly routes = new Map<string, Route[]>();
   private readonly ancestors = new Map<Node, Set<Node>>();
   private readonly ids = new Map<Node, string>();
-  private readonly byName = new Map<string, ApplierNode[]>();
+  private readonly manifestsByName = new Map<string, ApplierNode[]>();
+  private readonly liveByName = new Map<string, ApplierNode[]>();
+  private readonly manifests = new Map<Node, ApplierNode[]>();
   private readonly localRoots = new Set<string>();
   private readonly possibleRoots = new Set<string>();
 
   constructor(private readonly graph: Graph) {
-    for (const node of [...graph.inGit, ...graph.live]) addTo(this.byName, node.applier.name, node);
+    for (const node of graph.inGit) addTo(this.manifestsByName, node.applier.name, node);
+    for (const node of graph.live) addTo(this.liveByName, node.applier.name, node);
     const choices = graph.live.map((live) => this.rootsOfManifests(live));
     for (const roots of choices) if (roots.length === 1) this.localRoots.add(roots[0]!);
     for (const roots of choices)
@@ -42,19 +45,23 @@ export class Clusters {
   /** Returns the live objects with the name of a manifest, or the manifests with the name of a live object. */
   namesakesOf({ applier }: Node): ApplierNode[] {
     if (applier === undefined) return [];
-    const isLive = applier.file === undefined;
-    // A manifest whose name is a template can be that of any live object.
-    const named = applier.name === "" ? this.graph.live : (this.byName.get(applier.name) ?? []);
-    return [...named, ...(isLive ? (this.byName.get("") ?? []) : [])].filter(
+    // A manifest whose name is a template has no name here, and can be that of any live object.
+    const manifests = (): ApplierNode[] =>
+      [applier.name, ""].flatMap((name) => this.manifestsByName.get(name) ?? []);
+    const live = applier.name === "" ? this.graph.live : (this.liveByName.get(applier.name) ?? []);
+    return (applier.file === undefined ? manifests() : live).filter(
       ({ applier: other }) =>
-        other.kind === applier.kind &&
-        (other.file === undefined) !== isLive &&
-        agree(other.objectNamespace, applier.objectNamespace),
+        other.kind === applier.kind && agree(other.objectNamespace, applier.objectNamespace),
     );
   }
 
   /** Returns the manifests from which a live object may come. */
   manifestsOf(live: ApplierNode): ApplierNode[] {
+    if (!this.manifests.has(live)) this.manifests.set(live, this.findManifests(live));
+    return this.manifests.get(live)!;
+  }
+
+  private findManifests(live: ApplierNode): ApplierNode[] {
     const similar = this.namesakesOf(live).filter(
       (one) => [...one.reads].some((node) => live.reads.has(node)) || one.reads.size + live.reads.size === 0,
     );
@@ -74,7 +81,13 @@ export class Clusters {
       [...reachable([this.graph.file(path)], (node) => (node.applier ? [] : node.readers))].some(
         ({ kustomization }) => kustomization?.isPlainList === false,
       );
-    return [identical, equal, sameTarget].find((some) => some.length > 0) ?? similar.filter(isPatched);
+    const closest = [identical, equal, sameTarget].find((some) => some.length > 0);
+    if (closest !== undefined) return closest;
+    // A patch can change a manifest's destination, or lead it from a base to an overlay of that base.
+    const read = reachable<Node>([live], ({ reads }) => reads);
+    return this.namesakesOf(live).filter(
+      (one) => [...one.reads].some((node) => read.has(node)) && isPatched(one),
+    );
   }
 
   /** Returns the roots from which a live object may come, unless another live object applies its manifest. */

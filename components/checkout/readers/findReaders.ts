@@ -93,9 +93,8 @@ async function ownPlaces(
   // A top that also reads the file for this installation only counts with its other route.
   const ownTops = new Set(own.map(({ route }) => route.top));
   const routes = others.flat().map(({ route }) => route);
-  const shared = reachable(routes.flatMap(nodesOf), (node) =>
-    routes.some(({ top }) => ownTops.has(top)) ? [] : node.reads,
-  );
+  const sharesTop = routes.some(({ top }) => ownTops.has(top));
+  const shared = reachable(routes.flatMap(nodesOf), (node) => (sharesTop ? [] : node.reads));
   const overlays = nodesOf(first.route)
     .filter((node) => node.kustomization?.isComponent === false && !shared.has(node))
     .reverse();

@@ -44,9 +44,17 @@ export function areSiblingEnvironments(one: string, other: string): boolean {
   return first !== "" && second !== "" && first !== second && folderOf(first) === folderOf(second);
 }
 
-/** Returns true if the path is in a folder such as `base`, and not in an environment. */
-export function isInBase(path: string): boolean {
-  return environmentOf(path) === "" && path.split("/").some((part) => BASE.test(part));
+/**
+ * Returns true if the path is in a folder such as `base`, and not in an environment. A folder that also has
+ * `file` only counts if it is that file's base, because `components/openbao` may have the overlays too.
+ */
+export function isInBase(path: string, file = ""): boolean {
+  const fileBase = /^(.*\/)?bases?(?=\/)/.exec(file)?.[0];
+  const isBase = (part: string, index: number, parts: string[]): boolean => {
+    const folder = parts.slice(0, index + 1).join("/");
+    return BASE.test(part) && (folder === fileBase || !isInside(file, folder));
+  };
+  return environmentOf(path) === "" && path.split("/").some(isBase);
 }
 
 /**

@@ -20,6 +20,8 @@ export function sourcesOf(application: unknown): unknown[] {
 
 export class Repositories {
   private readonly own: Address[];
+  /** False if no object has an address of `own`, so that the clone may be that of a fork. */
+  private readonly isConfirmed: boolean;
   private readonly ownSource: string | undefined;
   private readonly urls = new Map<string, string[]>();
   private readonly foldersByName = new Map<string, string[]>();
@@ -45,6 +47,11 @@ export class Repositories {
       )
       .map((source) => textAt(source, "repoURL") ?? "");
     this.own = [...remotes, ...ownerUrls, ...(this.urls.get(this.ownSource ?? "") ?? [])].flatMap(addressOf);
+    const ownPaths = new Set(this.own.map(({ path }) => path));
+    this.isConfirmed = [owner, ...manifests]
+      .flatMap((one) => [at(one, "spec"), ...sourcesOf(one), ...sourcesOf(at(one, "spec", "template"))])
+      .flatMap((one) => addressOf(textAt(one, "url") ?? textAt(one, "repoURL") ?? ""))
+      .some(({ path }) => ownPaths.has(path));
   }
 
   /** Returns true if the URL is this repository's, false if it is plainly another's, and else undefined. */
@@ -54,7 +61,7 @@ export class Repositories {
     const isArtifact = url.startsWith("oci:");
     const isSame = this.own.some(({ host, path }) => {
       if (isArtifact) return address.path === path || address.path.split("/").includes(posix.basename(path));
-      return host === address.host
+      return host === address.host && this.isConfirmed
         ? path === address.path
         : posix.basename(path) === posix.basename(address.path);
     });

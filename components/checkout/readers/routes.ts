@@ -91,12 +91,12 @@ function idleNodes(file: Node, readersOf: (node: Node) => Node[]): Set<Node> {
     const { kind, path, kustomization } = node;
     if (kind === "link") return linkCount === 1 && environmentOf(folderOf(path)) === "";
     if (kustomization === undefined) return kind === "listing";
-    if (kustomization.isComponent || isInBase(path)) return true;
+    if (kustomization.isComponent || isInBase(path, file.path)) return true;
     if (appliedPaths.some((one) => isInside(one, path))) return true;
     // It only leads to the file through folders that are applied by themselves.
     if (!besideApplied.has(node)) {
       if (nameOf(path) !== "") return appliedPaths.some((one) => nameOf(one) === nameOf(path));
-      return kustomization.isPlainList && !appliedPaths.some(isInBase);
+      return kustomization.isPlainList && !appliedPaths.some((one) => isInBase(one));
     }
     const isParent = environmentOf(path) === "" && below(node).every((one) => isInside(one.path, path));
     return isParent && (kustomization.isPlainList || isInside(file.path, path));

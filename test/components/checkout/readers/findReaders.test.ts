@@ -143,6 +143,20 @@ describe("the readers of a file, through Kustomize", () => {
     await assertOthers([STAGING_OVERLAY], STAGING, live(flux("apps", "apps/base")));
   });
 
+  it("include an overlay that lies beside the base in a folder named components", async () => {
+    const files = {
+      ...kustomize("components/bao/base", ["release.yaml"]),
+      ...kustomize("components/bao/eu", ["../base"]),
+      ...kustomize("components/bao/us", ["../base"]),
+    };
+    await assertOthers(
+      ["the overlay components/bao/us"],
+      files,
+      live(flux("apps", "components/bao/eu")),
+      "components/bao/base/release.yaml",
+    );
+  });
+
   it("include the other overlay of a list of all overlays", async () => {
     const files = { ...BOTH, ...kustomize("", ["apps/overlays/staging", "apps/overlays/production"]) };
     await assertOthers([PRODUCTION_OVERLAY], files, live(OWNER));
@@ -235,6 +249,15 @@ describe("the readers of a file, through Flux", () => {
     const files = { ...STAGING, ...bootstrapped("staging", OWNER) };
     for (const here of [live(OWNER, rootOf("staging")), live(OWNER), NO_OBJECTS])
       await assertOthers([], files, here);
+  });
+
+  it("do not include a manifest whose path a patch changes from the base to this cluster's overlay", async () => {
+    const files = {
+      ...STAGING,
+      "clusters/base/apps.yaml": [flux("apps", "apps/base")],
+      ...kustomize("clusters/staging", ["../base/apps.yaml"], { patches: [{ patch: "..." }] }),
+    };
+    await assertOthers([], files, live(OWNER));
   });
 
   it("name the other cluster's Kustomization with its overlay", async () => {
@@ -637,6 +660,25 @@ describe("the search for readers", () => {
       live(flux("apps", "a0")),
     );
     assert.ok(others.length > 0);
+  });
+
+  it("recognises this repository by the clone's remote, also if that is a fork", async () => {
+    const shop = application(
+      "shop",
+      { repoURL: "https://git.example.test/team/shop", path: "apps/base" },
+      { namespace: "shop" },
+    );
+    const checkout = repository({
+      ...BASE,
+      "argo.yaml": [
+        application("one", { path: "apps/base" }),
+        application("two", { path: "apps/base" }, REMOTE),
+        shop,
+      ],
+    });
+    git(checkout, "remote", "add", "origin", "git@git.example.test:someone/fleet.git");
+    const [found] = await findReaders(checkout, "main", [FILE], NO_OBJECTS);
+    assert.deepEqual(found?.others, ["Application one (argo.yaml)", "Application two (argo.yaml)"]);
   });
 
   it("cleans names for the terminal", async () => {
