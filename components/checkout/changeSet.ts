@@ -3,7 +3,8 @@ import { dirname, join, normalize, sep } from "node:path";
 import { blobTexts, git } from "./git";
 import { noFile, refusal } from "../run/landRefusal";
 import { plannedCommits } from "./commits";
-import type { LandPlan, Texts } from "./landPlan";
+import type { LandPlan } from "./landPlan";
+import type { Texts } from "./texts";
 
 /**
  * Returns the files that the planned commits would change if they were made on top of commit `ref`. Writes

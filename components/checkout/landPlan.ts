@@ -132,6 +132,3 @@ export interface LandPlan extends ReleaseFiles {
   /** Additional settings for the Raft config, such as the maximum entry size and the timing. @default none */
   readonly raft?: RaftTuning;
 }
-
-/** File contents by path inside the checkout. A file that does not exist has no entry. */
-export type Texts = ReadonlyMap<string, string>;

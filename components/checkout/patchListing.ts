@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { listAt, textAt } from "../cluster/fields";
 import { refusal } from "../run/landRefusal";
-import type { Texts } from "./landPlan";
+import type { Texts } from "./texts";
 import { yamlEdit } from "./yamlEdit";
 import { plain, yamlFile } from "./yamlFile";
 

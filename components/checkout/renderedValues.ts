@@ -3,9 +3,8 @@ import { GO_YAML } from "../release/values/goYaml";
 import { isSubstituted, readReleaseDocument, substituted, type DescribedRelease } from "./releaseDocument";
 import { readPatch } from "./patchEdit";
 import { kustomizationsAbove, patchListing } from "./patchListing";
-import type { Texts } from "./landPlan";
+import { requireText, type Texts } from "./texts";
 import { merged } from "../release/values/mergeValues";
-import { noFile } from "../run/landRefusal";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 import type { ClusterVariables } from "../release/landing";
 
@@ -58,13 +57,6 @@ function patchValues(
   if (file === undefined || text === undefined) return {};
   if (plainValues !== true && patchListing(file, texts)?.isListed !== true) return {};
   return readPatch({ file, text }, { ...files, variables }).values;
-}
-
-/** @throws LandRefusal if the file is missing */
-export function requireText(texts: Texts, file: string): string {
-  const text = texts.get(file);
-  if (text === undefined) throw noFile(file);
-  return text;
 }
 
 /** Returns the variables of the cluster and of the file `git.variables`, merged with the same precedence as in Flux. */

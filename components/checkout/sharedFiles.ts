@@ -2,13 +2,14 @@
 // for Raft without having been migrated starts with an empty store.
 import { posix } from "node:path";
 import type { MigrationConfig } from "../config/configSchema";
+import type { LiveInstallation } from "../release/liveInstallation";
 import { LandRefusal } from "../run/landRefusal";
 import { committedTexts } from "./changeSet";
-import type { Texts } from "./landPlan";
+import type { Texts } from "./texts";
 import { kustomizationOf } from "./networkPolicyEdit";
 import { readPatch } from "./patchEdit";
 import { kustomizationsAbove, patchListing } from "./patchListing";
-import { findReaders, type FileReaders, type ThisCluster } from "./readers/findReaders";
+import { findReaders, type FileReaders } from "./readers/findReaders";
 import type { DescribedRelease } from "./releaseDocument";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
@@ -20,9 +21,6 @@ export type FileKey = (typeof VALUES_KEYS)[number] | (typeof OTHER_KEYS)[number]
 
 /** The config key `git`, without the files to which nothing is committed. */
 export type CommittedPaths = Pick<GitConfig, "checkout" | FileKey>;
-
-/** What the cluster shows about the release, and about the objects that follow Git. */
-export type LiveInstallation = ThisCluster & Pick<DescribedRelease, "ref">;
 
 const NEW_PATCH = "openbao-raft-patch.yaml";
 /** The number of readers that a message names for one file. */

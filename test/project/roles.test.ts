@@ -14,6 +14,7 @@ import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
 import { findServers } from "../../components/gate/read/server/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
+import { BASE, overlayRepository } from "../support/fixtures/overlayRepository";
 import { recordingPermissions, type Place } from "../support/usedPermissions";
 
 const CONFIG = {
@@ -51,7 +52,11 @@ async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
     add: (permission: string, place: Place) => used.set(`${place} ${permission}`, { permission, place }),
   };
   const kube = recordingPermissions(fixture.kube, note);
-  await readClusterState(configOf({ stage: "land", alerts: { enabled: true } }), { ...fixture.access, kube });
+  const git = { checkout: overlayRepository().checkout, helmRelease: BASE };
+  await readClusterState(configOf({ stage: "land", alerts: { enabled: true }, git }), {
+    ...fixture.access,
+    kube,
+  });
   return [...used.values()];
 }
 

@@ -25,7 +25,7 @@ import { renderedConfig } from "../../release/liveRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/record/helmName";
 import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
-import { readThisCluster } from "../../checkout/liveReaders";
+import { readLiveInstallation } from "../../release/liveInstallation";
 import { textAt } from "../../cluster/fields";
 import type { GitSource } from "./gitCheckout";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
@@ -127,7 +127,7 @@ export async function discover(
   // than the one that contains the data. The diagnosis reports such a mismatch.
   const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
   const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
-  const here = await read(() => readThisCluster(kube, config));
+  const here = await read(() => readLiveInstallation(kube, config));
   const followsGit = argoCd !== undefined || textAt(here?.owner, "kind") === "Kustomization";
   const helmRelease = helmOwnerOf(statefulSet);
   const externalSecrets = migration ? [] : await findExternalSecrets(kube, server, keySecret?.name);

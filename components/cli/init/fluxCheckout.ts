@@ -2,7 +2,7 @@
 import { committedTexts } from "../../checkout/changeSet";
 import { findReaders } from "../../checkout/readers/findReaders";
 import { readReleaseDocument } from "../../checkout/releaseDocument";
-import type { LiveInstallation } from "../../checkout/sharedFiles";
+import type { LiveInstallation } from "../../release/liveInstallation";
 import { at } from "../../cluster/fields";
 import { helmReleaseOf } from "../../release/release";
 import { LandRefusal } from "../../run/landRefusal";

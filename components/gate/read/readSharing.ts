@@ -1,4 +1,4 @@
-import { readThisCluster } from "../../checkout/liveReaders";
+import { readLiveInstallation } from "../../release/liveInstallation";
 import { committedPaths, findSharedFiles, type FileSharing } from "../../checkout/sharedFiles";
 import { textAt } from "../../cluster/fields";
 import { migrationMethod } from "../../config/migrationMethod";
@@ -24,7 +24,7 @@ export async function readSharing(reader: Reader): Promise<Observed<SharingView 
   const seen = await reader.read(
     "the other readers of the files in Git",
     async (kube) => {
-      const here = await readThisCluster(kube, config);
+      const here = await readLiveInstallation(kube, config);
       const [namespace, name] = ["namespace", "name"].map((key) => textAt(here.owner, "metadata", key));
       const isFlux = textAt(here.owner, "kind") === "Kustomization";
       const owner = isFlux && namespace !== undefined && name !== undefined ? { namespace, name } : undefined;

@@ -12,7 +12,7 @@ import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile";
 import { git, pushBranch } from "../../checkout/git";
 import { land, type LandPlan, type LandResult } from "../../checkout/landing";
 import { landPlan } from "../../checkout/landPlan";
-import { readThisCluster } from "../../checkout/liveReaders";
+import { readLiveInstallation } from "../../release/liveInstallation";
 import { committedPaths, findSharedFiles } from "../../checkout/sharedFiles";
 import { LandRefusal } from "../../run/landRefusal";
 import { livePolicies } from "../../checkout/livePolicies";
@@ -127,7 +127,7 @@ async function sharedAmong(
   const paths = committedPaths(git, { replicas, makesNewKeys: method.makesNewKeys });
   const written = files.map((file) => normalize(file));
   try {
-    const { shared } = await findSharedFiles(paths, await readThisCluster(kube, input));
+    const { shared } = await findSharedFiles(paths, await readLiveInstallation(kube, input));
     return shared.filter(({ key, file }) => key === "keySecret" || written.includes(file));
   } catch (error) {
     if (error instanceof LandRefusal) return "unknown";

@@ -47,7 +47,7 @@ const ownPatch: OwnPlace = ({ file }, { view, config, isPaused }) => {
   const newPath = JSON.stringify({ spec: { path: "OVERLAY" } });
   return [
     `Have the values committed to a Kustomize patch in an overlay that only this cluster reads. If it has none for ${clean(config.git?.helmRelease ?? file)}, create a folder with this kustomization.yaml. In place of BASE, write the relative path of the folder that the cluster reads now, which needs a kustomization.yaml too:`,
-    snippetOf(stringify({ resources: ["BASE"] })),
+    snippetOf("resources:\n  - BASE"),
     `Put the new folder into spec.path of ${owner === undefined ? "the Kustomization" : clean(`Kustomization ${owner.namespace}/${owner.name}`)}, for this cluster only. Merge that, and pull it into your checkout.`,
     ...(isPaused && owner !== undefined
       ? [

@@ -1,13 +1,21 @@
 // Reads the objects with which this cluster follows Git. They show which of a repository's overlays is this cluster's.
 import { itemsOf, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
-import { APPLICATIONS, applies } from "../release/argocd/argoApplications";
-import { applierOf } from "../release/flux/fluxOwner";
-import { helmReleaseIn } from "../release/flux/helmRelease";
-import { ifForbidden } from "../release/ifForbidden";
-import type { ReleaseName } from "../release/release";
-import { findRelease } from "../release/releaseReader";
-import type { LiveInstallation } from "./sharedFiles";
+import { APPLICATIONS, applies } from "./argocd/argoApplications";
+import { applierOf } from "./flux/fluxOwner";
+import { helmReleaseIn } from "./flux/helmRelease";
+import { ifForbidden } from "./ifForbidden";
+import type { ReleaseName } from "./release";
+import { findRelease } from "./releaseReader";
+
+/** What the cluster shows about the release, and about the objects that follow Git. */
+export interface LiveInstallation extends Pick<ReleaseName, "release" | "namespace"> {
+  readonly ref?: ReleaseName["helmRelease"];
+  /** The cluster's Flux Kustomizations and Argo CD Applications. */
+  readonly objects: readonly unknown[];
+  /** The one of them that applies the release, if there is one. */
+  readonly owner?: unknown;
+}
 
 const FLUX = "/apis/kustomize.toolkit.fluxcd.io/v1";
 
@@ -16,7 +24,7 @@ const FLUX = "/apis/kustomize.toolkit.fluxcd.io/v1";
  * applies the release.
  * @throws KubeError if a request fails for another reason than a missing permission
  */
-export async function readThisCluster(kube: KubeReader, name: ReleaseName): Promise<LiveInstallation> {
+export async function readLiveInstallation(kube: KubeReader, name: ReleaseName): Promise<LiveInstallation> {
   const [release, everywhere, applications = []] = await Promise.all([
     findRelease(kube, name),
     listIfAllowed(kube, `${FLUX}/kustomizations`),
