@@ -29,7 +29,7 @@ import { readLiveInstallation } from "../../release/liveInstallation";
 import { textAt } from "../../cluster/fields";
 import type { GitSource } from "./gitCheckout";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
-import type { Settings } from "../../run/storedSettings";
+import { readSettings, type Settings } from "../../run/storedSettings";
 import { readReleaseJournal } from "../../run/releaseJournal";
 import { describeNeighbours, describeOtherMigration } from "../../gate/derived/neighbours";
 import { readNeighbours } from "../../gate/read/server/readNeighbours";
@@ -113,7 +113,13 @@ export async function discover(
   };
   const migration = await findMigration(kube, server, detected);
   const { tls: ca = detected.tls, delivery = detected.delivery } = migration?.settings ?? {};
-  const keySecret = keySecretOf(migration?.settings ?? {}, secrets);
+  const stored = (await read(() => readSettings(kube, namespace)))?.settings;
+  // The key Secret of another release's migration would be a wrong guess.
+  const ofOther = stored?.release === release ? undefined : stored?.keySecret.name;
+  const keySecret = keySecretOf(
+    migration?.settings ?? {},
+    secrets.filter(({ name }) => name !== ofOther),
+  );
   const hasKeys = (keySecret?.unsealKeys.length ?? 0) > 0;
   const config = configSchema.parse({
     ...{ stage: "network", context, namespace, release, delivery: delivery ?? "external", tls: ca },

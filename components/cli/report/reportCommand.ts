@@ -14,7 +14,8 @@ import { readStackStatus } from "../statusCommand";
 import { parseArguments, print, type Command } from "../terminal";
 import { renderHtml, renderMarkdown } from "./document";
 import { buildMigrationReport, type Leftover } from "./migrationReport";
-import { readJournalOf } from "../../run/releaseJournal";
+import { JOURNAL_NAME } from "../../cluster/journal";
+import { readReleaseJournal } from "../../run/releaseJournal";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
   (with the installed package: npx openbao-raft-migration report STACK)
@@ -50,7 +51,8 @@ export async function writeReport(folder: string, stack: string, out: string): P
         `No report was written: the journal of ${targetLine(status)} cannot be read. ${status.clients.why ?? ""}`,
       );
     const target = await located(config, { kube });
-    const history = await readJournalOf(kube, target);
+    const { run, other } = await readReleaseJournal(kube, target);
+    const history = run?.entries ?? [];
     if (history.length === 0)
       throw new Error(`No report was written: no stage has run on ${targetLine(status)}.`);
     return buildMigrationReport({
@@ -58,7 +60,7 @@ export async function writeReport(folder: string, stack: string, out: string): P
       config,
       history,
       cache: await serverConfig({ kube, input: target }).then(cacheSetting, () => "not-set" as const),
-      leftovers: await readLeftovers(kube, config.namespace),
+      leftovers: other === undefined ? await readLeftovers(kube, config.namespace) : SHARED_LEFTOVERS,
     });
   });
   mkdirSync(out, { recursive: true });
@@ -68,6 +70,9 @@ export async function writeReport(folder: string, stack: string, out: string): P
   const shown = relative(process.cwd(), base);
   return `The report is in ${shown}.html and ${shown}.md.`;
 }
+
+/** Once another release's migration has begun, all other kept objects are its own. */
+const SHARED_LEFTOVERS: Leftover[] = [{ kind: "ConfigMap", count: 1, names: [JOURNAL_NAME] }];
 
 const KINDS = {
   Job: "batch/v1",

@@ -125,6 +125,13 @@ describe("a second release in a namespace with a journal", () => {
     assert.equal((await readJournalOf(kube, OWN)).length, ROLLED_BACK.length);
   });
 
+  it("is not given the first one's key Secret by init", async () => {
+    const fixture = withJournalOf(second(), ["first", LANDED]);
+    assert.equal((await init(fixture)).keySecret?.name, "openbao-unseal");
+    await storeSettingsOf("first", fixture);
+    assert.equal((await init(fixture)).keySecret, undefined);
+  });
+
   it("is told to wait, and does not show the first one's run as its own", async () => {
     const fixture = withJournalOf(second(), ["first", UNTIL_STOP]);
     const spec = { holderIdentity: "run of first", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
