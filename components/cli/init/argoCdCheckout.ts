@@ -8,7 +8,6 @@ import type { ValuesSource } from "../../release/landing";
 import { raftLayer } from "../../release/values/raftLayer";
 import { LandRefusal } from "../../run/landRefusal";
 import { filesContaining } from "./cloneSearch";
-import type { GitAnswer } from "./stackText";
 import { MODE_SECTIONS } from "../../chart/modes";
 import { valueIn, VALUES } from "../../chart/values";
 
@@ -21,7 +20,7 @@ const TRIAL_VALUES = raftLayer('storage "raft" {}\n');
 export async function findArgoCdFile(
   found: ValuesSource,
   checkout: string,
-): Promise<Pick<GitAnswer, "values" | "application">> {
+): Promise<{ readonly values: string } | { readonly application: string }> {
   const values = await findValuesFile(found, checkout);
   const file = values ?? (await findManifest(nameOf(found.application), checkout));
   const edit = values === undefined ? applicationEdit : valuesFileEdit;

@@ -13,9 +13,17 @@ import { DIALOGUE } from "../terminal";
 import { findArgoCdFile } from "./argoCdCheckout";
 import { findHelmReleaseFile } from "./fluxCheckout";
 import { absolutePath } from "./project";
-import type { GitAnswer } from "./stackText";
 
 const TRIES = 3;
+
+/** The config key `git`, with one of `helmRelease`, `values` and `application`. */
+export interface GitAnswer {
+  readonly checkout: string;
+  readonly helmRelease?: string;
+  readonly patch?: string;
+  readonly values?: string;
+  readonly application?: string;
+}
 
 /** What the cluster shows about the way of the server's Helm values from Git. */
 export interface GitSource {
