@@ -25,9 +25,9 @@ import { renderedConfig } from "../../release/liveRelease";
 import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/record/helmName";
 import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
-import { readLiveInstallation } from "../../release/liveInstallation";
+import { readLiveInstallation, type LiveInstallation } from "../../release/liveInstallation";
 import { textAt } from "../../cluster/fields";
-import type { GitSource } from "./gitCheckout";
+import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { readSettings, type Settings } from "../../run/storedSettings";
 import { readReleaseJournal } from "../../run/releaseJournal";
@@ -40,6 +40,13 @@ import { readNamespaceUid } from "../../access/provenTarget";
 import { configMapName } from "../../chart/objects";
 
 const READ_MS = 10_000;
+
+/** What the cluster shows about the way of the server's Helm values from Git. */
+export interface GitSource {
+  readonly here: LiveInstallation;
+  /** Absent if a Flux Kustomization applies the HelmRelease. */
+  readonly argoCd?: ValuesSource | undefined;
+}
 
 export interface Discovered extends FoundServer {
   readonly context: string;

@@ -5,32 +5,17 @@ import { git, gitErrorText } from "../../checkout/git";
 import { valuesFileOf } from "../../checkout/landPlan";
 import { describeSharing, findSharedFiles } from "../../checkout/sharedFiles";
 import { configSchema } from "../../config/configSchema";
-import type { ValuesSource } from "../../release/landing";
 import type { LiveInstallation } from "../../release/liveInstallation";
 import { prose } from "../../text/prose";
 import { clean } from "../../text/text";
 import { DIALOGUE } from "../terminal";
 import { findArgoCdFile } from "./argoCdCheckout";
+import type { GitSource } from "./discover";
 import { findHelmReleaseFile } from "./fluxCheckout";
 import { absolutePath } from "./project";
+import type { GitAnswer } from "./stackText";
 
 const TRIES = 3;
-
-/** The config key `git`, with one of `helmRelease`, `values` and `application`. */
-export interface GitAnswer {
-  readonly checkout: string;
-  readonly helmRelease?: string;
-  readonly patch?: string;
-  readonly values?: string;
-  readonly application?: string;
-}
-
-/** What the cluster shows about the way of the server's Helm values from Git. */
-export interface GitSource {
-  readonly here: LiveInstallation;
-  /** Absent if a Flux Kustomization applies the HelmRelease. */
-  readonly argoCd?: ValuesSource | undefined;
-}
 
 /**
  * Asks for the user's clone, and asks again if it cannot be used. Call it only at a terminal.

@@ -4,7 +4,6 @@ import { docsPath } from "../../config/commands";
 import { configKey, type Stage } from "../../config/configSchema";
 import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
 import type { Discovered } from "./discover";
-import type { GitAnswer } from "./gitCheckout";
 import { deliveryOf } from "../../release/deliveryOf";
 
 /** The files that a stack writes in the project's folder. Git ignores them all. */
@@ -32,6 +31,15 @@ export interface KeyFileAnswer {
   /** How many key shares the file has. */
   readonly shares: number;
   readonly hasRootToken: boolean;
+}
+
+/** The config key `git`, with one of `helmRelease`, `values` and `application`. */
+export interface GitAnswer {
+  readonly checkout: string;
+  readonly helmRelease?: string;
+  readonly patch?: string;
+  readonly values?: string;
+  readonly application?: string;
 }
 
 /** The settings that the user provides, because they cannot be detected in the cluster. */
