@@ -162,7 +162,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
   const place = { names, delivery, elsewhere, around };
   const variant: SourceVariant = { storage, seal, hook, probe, ...place, tls, randomIds, ...given };
   const checkout = checkoutIn(runDir);
-  await makePlatformCheckout(checkout, variant);
+  await makePlatformCheckout(checkout, variant, "prod and local");
   const flux = options.flux
     ? await startFlux(kube, { runDir, checkout, charts: parts.released, controllers, variant, log })
     : undefined;

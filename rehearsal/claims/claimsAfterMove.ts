@@ -10,7 +10,7 @@ import { syncedClaim } from "./argoCdClaims";
 import { unreviewedClaims } from "./driftClaims";
 import { cleanupClaims } from "./cleanupClaims";
 import { fileStorageClaims, keepsFileStorage } from "./fileStorageClaim";
-import { landedClaims, alertClaim } from "./landedClaims";
+import { landedClaims, alertClaim, otherClusterClaim } from "./landedClaims";
 import type { ArgoCdReview } from "./argoCdReview";
 import type { FluxReview } from "./fluxReview";
 import type { Claim } from "./claim";
@@ -47,7 +47,9 @@ export async function claimsAfterMove(
   return [
     ...sinceCutover,
     await handedBackClaim(kube, options),
-    ...(rehearsesWithArgoCd(options) ? [] : await landedClaims(kube, checkout, options.replicas)),
+    ...(rehearsesWithArgoCd(options)
+      ? []
+      : [...(await landedClaims(kube, checkout, options.replicas)), await otherClusterClaim(checkout)]),
     ...(options.cleanup ? await cleanupClaims(kube, names) : []),
     ...(options.context === undefined ? [await alertClaim(kube, names)] : []),
     ...((await review?.claims()) ??

@@ -23,7 +23,14 @@ import { LANDED_BRANCH } from "./landedClaims";
 import type { RehearsalOptions } from "../options/options";
 import type { Claim } from "./claim";
 import { PLATFORM_NAMES, type SourceNames } from "../objects/names";
-import { HELM_RELEASE_FILE, substitute, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles";
+import {
+  HELM_RELEASE_FILE,
+  OVERLAY_FILES,
+  patchedRelease,
+  substitute,
+  VALUES_FILE,
+  VARIABLES_FILE,
+} from "../source/platformFiles";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { helmReleasePath } from "../source/sourceServer";
 import { detectDrift, manifestTexts } from "../standins/helmController/detectDrift";
@@ -207,7 +214,8 @@ async function landedValues({ folder, ref, delivery }: LandedFiles): Promise<Val
     (await promisify(execFile)("git", ["-C", folder, "show", `${ref}:${file}`], execOptions)).stdout;
   if (!usesDelivery("flux", { delivery })) return parse(await show(VALUES_FILE)) as Values;
   const { data } = parse(await show(VARIABLES_FILE)) as { data: Record<string, string> };
-  const { spec } = parse(substitute(await show(HELM_RELEASE_FILE), data)) as { spec: { values: Values } };
+  const release = patchedRelease(await show(HELM_RELEASE_FILE), await show(OVERLAY_FILES.patch));
+  const { spec } = parse(substitute(release, data)) as { spec: { values: Values } };
   return openBaoValues(spec.values);
 }
 

@@ -4,8 +4,9 @@ import { isDeepStrictEqual, promisify } from "node:util";
 import { parse } from "yaml";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
+import { amount } from "../../components/text/text";
 import type { Claim } from "./claim";
-import { RAFT_POLICY_FILE, REPLICA_FLOOR_FILE } from "../source/platformFiles";
+import { BASE_FOLDER, LOCAL_FOLDERS, OVERLAY_FILES } from "../source/platformFiles";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import type { SourceNames } from "../objects/names";
 import { ALERTS_CONFIG } from "../standins/prometheusOperator/alerts";
@@ -28,9 +29,9 @@ export async function landedClaims(kube: KubeClient, checkout: string, replicas:
   const read = (file: string) => readFromBranch(checkout, file);
   return judgeLandedPolicies(
     live,
-    await read(RAFT_POLICY_FILE),
-    await read(posix.join(posix.dirname(RAFT_POLICY_FILE), "kustomization.yaml")),
-    await read(REPLICA_FLOOR_FILE),
+    await read(OVERLAY_FILES.networkPolicy),
+    await read(posix.join(posix.dirname(OVERLAY_FILES.networkPolicy), "kustomization.yaml")),
+    await read(OVERLAY_FILES.replicaFloor),
     replicas,
   );
 }
@@ -49,7 +50,7 @@ export function judgeLandedPolicies(
   const landed = parse(policy) as Policy | null;
   const { resources = [] } = (parse(kustomization) ?? {}) as { resources?: readonly string[] };
   const same = live !== undefined && isDeepStrictEqual(landed?.spec, live.spec);
-  const listed = resources.includes(posix.basename(RAFT_POLICY_FILE));
+  const listed = resources.includes(posix.basename(OVERLAY_FILES.networkPolicy));
   const exempt = exemptNamespaces(floor);
   // A single node has fewer replicas than the policy requires, so OpenBao must stay exempt.
   const isExempt = replicas === 1;
@@ -81,11 +82,35 @@ function exemptNamespaces(floor: string): string[] {
  * the file does not exist.
  */
 async function readFromBranch(checkout: string, file: string): Promise<string> {
-  const args = ["-C", checkout, "show", `${LANDED_BRANCH}:${file}`];
-  const done = await promisify(execFile)("git", args, { env: isolatedGitEnv(), timeout: 30_000 }).catch(
-    () => ({ stdout: "" }),
+  return git(checkout, "show", `${LANDED_BRANCH}:${file}`).catch(() => "");
+}
+
+async function git(checkout: string, ...args: string[]): Promise<string> {
+  const options = { env: isolatedGitEnv(), timeout: 30_000 };
+  return (await promisify(execFile)("git", ["-C", checkout, ...args], options)).stdout;
+}
+
+/** Checks that no commit of the migration, on any branch, changes a file that the cluster local reads. */
+export async function otherClusterClaim(checkout: string): Promise<Claim> {
+  const listed = await git(
+    checkout,
+    "log",
+    "--branches",
+    "--not",
+    "main",
+    "--format=",
+    "--name-only",
+    "--no-renames",
   );
-  return done.stdout;
+  const changed = [...new Set(listed.split("\n").filter((file) => file !== ""))];
+  const shared = changed.filter((file) =>
+    [BASE_FOLDER, ...LOCAL_FOLDERS].some((folder) => file.startsWith(`${folder}/`)),
+  );
+  return {
+    claim: "in Git, no file that the other cluster reads has changed",
+    holds: changed.length > 0 && shared.length === 0,
+    seen: `${amount(changed.length, "file")} changed; the cluster local reads ${shared.join(", ") || "none of them"}`,
+  };
 }
 
 /** Checks that the migration installed the Prometheus alerts with the configured label. */

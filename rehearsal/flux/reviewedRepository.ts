@@ -2,6 +2,8 @@ import { existsSync } from "node:fs";
 import { renderValues, variablesOf } from "../../components/checkout/renderedValues";
 import {
   HELM_RELEASE_FILE,
+  OVERLAY_FILES,
+  patchedRelease,
   sourceRelease,
   VARIABLES_FILE,
   type SourceVariant,
@@ -51,7 +53,8 @@ export async function serverModeOnMain(bare: string, variant: SourceVariant = {}
     ref: sourceRelease(variant),
   };
   const variables = variablesOf(await read(VARIABLES_FILE), VARIABLES_FILE);
-  return describeServerMode(renderValues(await read(HELM_RELEASE_FILE), files, variables));
+  const release = patchedRelease(await read(HELM_RELEASE_FILE), await read(OVERLAY_FILES.patch));
+  return describeServerMode(renderValues(release, files, variables));
 }
 
 /** Describes the server mode in these Helm values, for example "standalone" or "raft with 3 replicas". */

@@ -1,13 +1,7 @@
 import { join } from "node:path";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import type { RehearsalOptions } from "../options/options";
-import {
-  HELM_RELEASE_FILE,
-  RAFT_POLICY_FILE,
-  REPLICA_FLOOR_FILE,
-  VALUES_FILE,
-  VARIABLES_FILE,
-} from "../source/platformFiles";
+import { HELM_RELEASE_FILE, OVERLAY_FILES, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles";
 import { type SourceContent, namespaceNames } from "../source/content";
 import { ONE_KEY, shareKeys, type UnsealSetup } from "../options/seal";
 import { useSops } from "../source/sopsCheckout";
@@ -32,13 +26,13 @@ function gitConfig(
 ): Readonly<Record<string, unknown>> {
   // The rehearsal's Argo CD applies only the chart, so the policies do not belong into its commit.
   if (usesDelivery("argocd", { delivery })) return { checkout, push: true, values: VALUES_FILE };
+  const { patch, ...policies } = OVERLAY_FILES;
   return {
     checkout,
     push,
-    networkPolicy: RAFT_POLICY_FILE,
-    replicaFloor: REPLICA_FLOOR_FILE,
+    ...policies,
     ...(usesDelivery("flux", { delivery })
-      ? { helmRelease: HELM_RELEASE_FILE, variables: VARIABLES_FILE }
+      ? { helmRelease: HELM_RELEASE_FILE, patch, variables: VARIABLES_FILE }
       : { values: VALUES_FILE }),
   };
 }

@@ -22,7 +22,9 @@ import { usesDelivery } from "../../components/config/deliveryConfig";
  */
 export const PLATFORM_TREE = join(__dirname, "platform");
 
-const RELEASE_FOLDER = "k8s/bases/infrastructure/controllers/openbao";
+/** The folder that both clusters read, each through its overlay. */
+export const BASE_FOLDER = "k8s/bases";
+const RELEASE_FOLDER = `${BASE_FOLDER}/infrastructure/controllers/openbao`;
 /** Paths inside the sample GitOps repository, for the config keys `git.helmRelease` and `git.variables`. */
 export const HELM_RELEASE_FILE = `${RELEASE_FOLDER}/helm-release.yaml`;
 export const VARIABLES_FILE = "k8s/clusters/prod/bootstrap/variables-cluster-config-map.yaml";

@@ -5,7 +5,7 @@ import { ensureTools, toolPath } from "../tools/tools";
 import { gitAs } from "./platformCheckout";
 
 /** The path of the encrypted copy of the key Secret in the sample GitOps repository. */
-export const KEY_FILE = "k8s/bases/infrastructure/controllers/openbao/unseal.sops.yaml";
+export const KEY_FILE = "k8s/providers/hetzner/infrastructure/controllers/openbao/unseal.sops.yaml";
 
 const CHARACTERS = "qpzry9x8gf2tvdw0s3jn54khce6mua7l";
 

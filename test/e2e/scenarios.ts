@@ -81,6 +81,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
       "the old file storage is fenced",
       "a second pulumi up changes nothing",
+      "in Git, no file that the other cluster reads has changed",
       "the release has no field manager or annotation of the migration, and all its pods count as updated",
       "the stack exports the evidence of every stage, bound to this run and plan",
       "each server runs the OpenBao version that the rehearsal's evidence names",

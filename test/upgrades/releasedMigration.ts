@@ -13,6 +13,12 @@ import { PulumiStack, type PulumiRun } from "../../rehearsal/pulumi/pulumiStack"
 import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
 import { installSource, removeSource } from "../../rehearsal/source/install";
 import { checkoutIn, makePlatformCheckout } from "../../rehearsal/source/platformCheckout";
+import {
+  HELM_RELEASE_FILE,
+  RAFT_POLICY_FILE,
+  REPLICA_FLOOR_FILE,
+  VARIABLES_FILE,
+} from "../../rehearsal/source/platformFiles";
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
@@ -47,7 +53,19 @@ export class ReleasedMigration {
     mkdirSync(runDir, { recursive: true, mode: 0o700 });
     await makePlatformCheckout(checkout, { hook: "once" });
     const options = { delivery: "flux", method: "migrate", flux: false, sops: false, tls: false } as const;
-    const config = await stackConfig({ ...options, ...CONTENT }, runDir, checkout, [], console.log);
+    // A release that does not know the key git.patch commits to the base, which no other cluster reads here.
+    const git = {
+      checkout,
+      push: false,
+      networkPolicy: RAFT_POLICY_FILE,
+      replicaFloor: REPLICA_FLOOR_FILE,
+      helmRelease: HELM_RELEASE_FILE,
+      variables: VARIABLES_FILE,
+    };
+    const config = {
+      ...(await stackConfig({ ...options, ...CONTENT }, runDir, checkout, [], console.log)),
+      git,
+    };
     this.stack = new PulumiStack({ runDir, kubeconfig: kubeconfigPath(), config, log: console.log });
     this.stack.useProgram(unpackRelease(commit, join(runDir, "released")));
   }

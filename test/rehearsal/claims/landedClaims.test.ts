@@ -1,11 +1,22 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit";
 import { networkPolicyObject } from "../../../components/cluster/raftPolicyObjects";
-import { judgeLandedPolicies } from "../../../rehearsal/claims/landedClaims";
-import { PLATFORM_TREE, REPLICA_FLOOR_FILE } from "../../../rehearsal/source/platformFiles";
+import {
+  judgeLandedPolicies,
+  LANDED_BRANCH,
+  otherClusterClaim,
+} from "../../../rehearsal/claims/landedClaims";
+import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
+import {
+  HELM_RELEASE_FILE,
+  OVERLAY_FILES,
+  PLATFORM_TREE,
+  REPLICA_FLOOR_FILE,
+} from "../../../rehearsal/source/platformFiles";
+import { tempFolder } from "../../support/tempFolder";
 
 const place = { namespace: "openbao", release: "openbao" };
 const live = networkPolicyObject(place, ["Ingress", "Egress"]);
@@ -24,5 +35,31 @@ describe("the rehearsal's claims on what landed beside the release (F69)", () =>
     assert.deepEqual(held(networkPolicyObject(place, ["Ingress"]), LISTED, FLOOR), [false, false]);
     assert.deepEqual(held(live, "resources: []\n", ""), [false, false]);
     assert.deepEqual(judgeLandedPolicies(undefined, "", "", LANDED)[0]!.holds, false);
+  });
+});
+
+describe("the rehearsal's claim about the other cluster", () => {
+  async function claimAfterCommitsTo(...files: string[]) {
+    const [checkout, git] = [tempFolder("platform"), gitAs("Operator")];
+    await makePlatformCheckout(checkout, {}, "prod and local");
+    await git(checkout, "switch", "--quiet", "--create", LANDED_BRANCH);
+    for (const file of files) {
+      appendFileSync(join(checkout, file), "# changed\n");
+      await git(checkout, "commit", "--quiet", "--all", "--message=Change a file");
+    }
+    return otherClusterClaim(checkout);
+  }
+
+  it("holds if only prod's overlay has changed", async () => {
+    assert.equal((await claimAfterCommitsTo(OVERLAY_FILES.patch)).holds, true);
+  });
+
+  it("fails and names the file if the base has changed", async () => {
+    const { holds, seen } = await claimAfterCommitsTo(HELM_RELEASE_FILE, OVERLAY_FILES.patch);
+    assert.deepEqual([holds, seen], [false, `2 files changed; the cluster local reads ${HELM_RELEASE_FILE}`]);
+  });
+
+  it("fails if nothing was committed", async () => {
+    assert.equal((await claimAfterCommitsTo()).holds, false);
   });
 });
