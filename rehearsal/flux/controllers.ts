@@ -57,12 +57,14 @@ function executablePath(name: ControllerName): string {
  * cluster stops them too.
  * @param names the controllers to start
  * @param kubeconfig the kubeconfig of the cluster to reconcile. @default that of the throw-away cluster
+ * @param label if given, the controllers ignore objects without this label
  * @throws Error if a controller exits (with its last log lines) or is not ready in time. All controllers are
  * then stopped.
  */
 export async function startFluxControllers(
   names: readonly ControllerName[],
   kubeconfig = kubeconfigPath(),
+  label?: string,
 ): Promise<{ stop(): Promise<void> }> {
   await stopFluxControllers();
   const storage = clusterDir("flux", "storage");
@@ -78,7 +80,12 @@ export async function startFluxControllers(
     "kustomize-controller": [],
     "helm-controller": [],
   };
-  await startAllOrNone(names, (name) => startOne(name, kubeconfig, own[name]), stopFluxControllers);
+  const selector = label === undefined ? [] : [`--watch-label-selector=${label}`];
+  await startAllOrNone(
+    names,
+    (name) => startOne(name, kubeconfig, [...own[name], ...selector]),
+    stopFluxControllers,
+  );
   return { stop: stopFluxControllers };
 }
 

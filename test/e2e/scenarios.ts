@@ -9,6 +9,7 @@ import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
 import { faultCampaign } from "./journeys/faultCampaign";
 import { likeProduction } from "./journeys/likeProduction";
 import { manual } from "./journeys/manual";
+import { stagingThenProduction } from "./journeys/stagingThenProduction";
 import { typicalInstallation } from "./journeys/typical";
 import { upgrade } from "./journeys/upgrade";
 
@@ -182,6 +183,13 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     until: "cutover",
     tests: mergedByHand,
     downloads: true,
+  },
+  {
+    name: "staging-then-production",
+    from: "--all",
+    setUp: "two installations that read one base through two overlays of one repository",
+    until: "land",
+    tests: stagingThenProduction,
   },
   {
     name: "argocd-undo",

@@ -27,7 +27,7 @@ export interface ProductionServer {
 
 export const ENTRIES = 60;
 /** Its ClusterRoleBinding would have the name of the rehearsal's. */
-const BESIDE_THE_REHEARSAL = { authDelegator: { enabled: false } };
+export const BESIDE_THE_REHEARSAL = { authDelegator: { enabled: false } };
 
 /** The Flux source of the default rehearsal, with the UBI image. */
 export async function fluxProduction(kube: KubeClient, namespace: string): Promise<ProductionServer> {
@@ -57,7 +57,8 @@ export async function fluxProduction(kube: KubeClient, namespace: string): Promi
   }
 }
 
-async function fillWithKeySecret(
+/** Initialises and fills a new server, and stores its key and token in the Secret that the unseal hook reads. */
+export async function fillWithKeySecret(
   kube: KubeClient,
   namespace: string,
   planted: string,
