@@ -8,3 +8,10 @@ config:
   # openbao-raft-migration/rehearsal=true on the namespace.
   openbao-migration:rehearsal:
     throwAway: true
+  # If this installation is deployed from production's Git repository, its values for Raft must go into a file that
+  # production does not read. Otherwise production's next pod starts empty.
+  # openbao-migration:git:
+  #   checkout: ../platform
+  #   branch: openbao-raft-dev
+  #   helmRelease: k8s/bases/openbao/helm-release.yaml
+  #   patch: k8s/overlays/dev/openbao-patch.yaml

@@ -10,8 +10,11 @@ config:
   openbao-migration:rehearsal:
     stack: organization/openbao-migration/dev
   # For stage land: the local checkout of the Git repository that deploys OpenBao, and the files in it to update.
+  # A server that gets the values for Raft without being migrated starts empty. So if other clusters read the
+  # HelmRelease's file too, set `patch` to a file in this cluster's overlay, which then gets the values in its place.
   # openbao-migration:git:
   #   checkout: ../platform
-  #   branch: openbao-raft
-  #   helmRelease: k8s/bases/infrastructure/controllers/openbao/helm-release.yaml
+  #   branch: openbao-raft-prod
+  #   helmRelease: k8s/bases/openbao/helm-release.yaml
+  #   patch: k8s/overlays/prod/openbao-patch.yaml
   #   variables: k8s/clusters/prod/bootstrap/variables-cluster-config-map.yaml

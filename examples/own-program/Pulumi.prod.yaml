@@ -10,5 +10,5 @@ config:
   openbao-migration:backup:
     file: openbao-backup.tar.gz
     snapshotFile: openbao-backup.snap
-  # Stage land writes the final Helm values to this file, for you to commit.
+  # Stage land writes the final Helm values to this file, for you to commit where no other cluster reads them.
   openbao-migration:valuesFile: openbao-raft-values.yaml

@@ -21,14 +21,17 @@ config:
   # Stage land commits to the branch openbao-raft of this checkout. You push and merge that branch.
   openbao-migration:git:
     checkout: ../platform
-    # The HelmRelease gets the values for Raft.
+    # The cluster local reads this base too, so the file is only read. All files below belong to prod alone.
     helmRelease: k8s/bases/infrastructure/controllers/openbao/helm-release.yaml
+    # This Kustomize patch in prod's overlay gets the values for Raft.
+    patch: k8s/providers/hetzner/infrastructure/controllers/openbao/patches/helm-release-patch.yaml
     # Flux takes the number of replicas from this ConfigMap, where it changes from 1 to 3.
     variables: k8s/clusters/prod/bootstrap/variables-cluster-config-map.yaml
     replicasVariable: openbao_replicas
     # This file is created, with the network policy that stage network has applied.
-    networkPolicy: k8s/bases/infrastructure/controllers/openbao/networkpolicy-raft.yaml
-    # This Kyverno policy requires three replicas, and no longer exempts OpenBao afterwards.
-    replicaFloor: k8s/bases/infrastructure/cluster-policies/best-practices/validate-replica-floor.yaml
+    networkPolicy: k8s/providers/hetzner/infrastructure/controllers/networkpolicy-raft.yaml
+    # This Kyverno policy requires three replicas, and no longer exempts OpenBao afterwards. It is a copy of the
+    # base's policy, which prod's overlay lists as a patch.
+    replicaFloor: k8s/providers/hetzner/infrastructure/cluster-policies/validate-replica-floor.yaml
     # This patch gets the firewall rule, so that new nodes have it, too.
     talosPatch: talos/openbao-raft.yaml

@@ -7,12 +7,7 @@ import { talosEdit } from "../../components/checkout/talosEdit";
 import { stackConfig, stackValues } from "../../components/cli/stackFile";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { parseConfig } from "../../components/config/readConfig";
-import {
-  HELM_RELEASE_FILE,
-  RAFT_POLICY_FILE,
-  REPLICA_FLOOR_FILE,
-  VARIABLES_FILE,
-} from "../../rehearsal/source/platformFiles";
+import { HELM_RELEASE_FILE, OVERLAY_FILES, VARIABLES_FILE } from "../../rehearsal/source/platformFiles";
 import { addBackup, addPodVolumeBackup, veleroFixture } from "../support/fixtures/veleroFixtures";
 import { gateRow } from "../support/gateRow";
 import { linkPackages } from "../support/linkPackages";
@@ -40,11 +35,14 @@ describe("the examples", () => {
       assert.equal(read(PLATFORM, "program.cjs"), read(PROJECT_ROOT, "package/project/program.cjs"));
     });
 
-    it("names the files of the sample repository", () => {
-      const { helmRelease, variables, replicaFloor, networkPolicy } = stackConfig(PLATFORM, "prod").git!;
+    it("names the sample repository's base, and the files of prod's overlay", () => {
+      const { helmRelease, variables, patch, replicaFloor, networkPolicy } = stackConfig(
+        PLATFORM,
+        "prod",
+      ).git!;
       assert.deepEqual(
-        [helmRelease, variables, replicaFloor, networkPolicy],
-        [HELM_RELEASE_FILE, VARIABLES_FILE, REPLICA_FLOOR_FILE, RAFT_POLICY_FILE],
+        { helmRelease, variables, patch, replicaFloor, networkPolicy },
+        { helmRelease: HELM_RELEASE_FILE, variables: VARIABLES_FILE, ...OVERLAY_FILES },
       );
     });
 
