@@ -13,6 +13,8 @@ const SEARCH_TIMEOUT_FACTOR = 12;
 export interface SharingView extends FileSharing {
   /** The Flux Kustomization that applies the HelmRelease. */
   readonly owner?: { readonly namespace: string; readonly name: string };
+  /** The name of the Argo CD Application that applies the chart. */
+  readonly application?: string;
 }
 
 /** Searches the checkout. Returns undefined if the config names none. */
@@ -28,8 +30,9 @@ export async function readSharing(reader: Reader): Promise<Observed<SharingView 
       const [namespace, name] = ["namespace", "name"].map((key) => textAt(here.owner, "metadata", key));
       const isFlux = textAt(here.owner, "kind") === "Kustomization";
       const owner = isFlux && namespace !== undefined && name !== undefined ? { namespace, name } : undefined;
+      const application = isFlux ? undefined : name;
       return findSharedFiles(paths, here).then(
-        (sharing) => known({ ...sharing, ...(owner && { owner }) }),
+        (sharing) => known({ ...sharing, ...(owner && { owner }), ...(application && { application }) }),
         (error: unknown) => {
           if (error instanceof LandRefusal) return notKnown(error.message);
           throw error;

@@ -72,18 +72,22 @@ const ownPatch: OwnPlace = ({ file }, { view, config, isPaused }) => {
   ];
 };
 
-const ownValuesFile: OwnPlace = (_, { config }) => {
-  const create = "Commit a values file for this cluster alone, with the one line {}.";
+const ownValuesFile: OwnPlace = (_, { view, config }) => {
+  const create = 'Commit a values file for this server alone, with the one line "{}".';
+  const path = "the path of the new file in your checkout";
   if (deliveryOf(config).override === undefined)
     return [
       `${create} From now on, pass it to every Helm upgrade of this cluster, after ${clean(config.git?.values ?? "")}.`,
-      ...askToSet("git.patch", "the path of the new file"),
+      ...askToSet("git.patch", path),
     ];
-  return [
-    `${create} Add it as the last entry of helm.valueFiles, in this cluster's Application only. In an ApplicationSet, put the cluster's name into that path, and set helm.ignoreMissingValueFiles. Merge that, and let Argo CD apply it.`,
-    ...askToSet("git.values", "the path of the new file"),
-  ];
+  return [`${create} ${listInApplication(view)}`, ...askToSet("git.values", path)];
 };
+
+/** Says how to make this server's Application, and no other, read a values file. */
+function listInApplication({ application }: SharingView): string {
+  const own = application === undefined ? "this server's Application" : `Application ${clean(application)}`;
+  return `Add it as the last entry of helm.valueFiles, only in ${own}. Such an entry is relative to the chart's folder, unless it begins with the $ref of another source. If an ApplicationSet generates the Application, put a parameter such as the cluster's name into the entry, and set helm.ignoreMissingValueFiles. Merge that, pull it into your checkout, and let Argo CD apply it.`;
+}
 
 /** Kustomize takes a whole copy of an object as a patch, whose lists replace those of the original. */
 const copyAsPatch: OwnPlace = ({ key, file, ownOverlay }) => {

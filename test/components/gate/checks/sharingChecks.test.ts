@@ -171,7 +171,8 @@ describe("the check shared-files (F121)", () => {
     const git = { helmRelease: undefined, values: "chart/values.yaml" };
     const { shared } = await judge({ fixture: argocdSource(), files, git, config: { delivery: "argocd" } });
     assert.equal(shared.outcome, "FAIL");
-    assert.match(shared.remedy, /helm\.valueFiles[^]*git\.values VALUE/);
+    assert.match(shared.remedy, /helm\.valueFiles, only in Application openbao\.[^]*git\.values VALUE/);
+    assert.match(shared.remedy, /relative to the chart's folder[^]*pull it into your checkout/);
   });
 
   it("accepts a waiver as the user's consent", async () => {
