@@ -11,6 +11,7 @@ import {
   type JournalRun,
 } from "../cluster/journal";
 import type { KubeReader } from "../cluster/kubeClient";
+import type { StepId } from "../cluster/stepFacts";
 import { phaseOf } from "./phase";
 import { readSettings, type StoredSettings } from "./storedSettings";
 import { statefulSetsPath } from "../cluster/paths";
@@ -76,12 +77,15 @@ function otherMigration(
   return { ...other, state: named !== undefined && isFinished(entries) ? "finished" : "unfinished" };
 }
 
-/** Returns true if stage land has ended, and so has whatever a run has begun after it. */
+/**
+ * Returns true if stage land has ended, and so has stage harden if it has begun. The order of the entries proves
+ * nothing, because a later run repeats some steps, but does not record the end of a stage again.
+ */
 function isFinished(entries: readonly JournalEntry[]): boolean {
-  const end = entries.findLastIndex(
-    isEntryOf(["passed-land", "passed-harden", "cleanup-file-data"], "done", "found"),
-  );
-  return end >= 0 && !entries.slice(end).some((entry) => isOfMigration(entry) && entry.beat === "act");
+  const hasEnded = (step: StepId): boolean => entries.some(isEntryOf(step, "done", "found"));
+  const isHardening =
+    hasEnded("inventory-harden") && !(hasEnded("compare-hardened") && hasEnded("passed-harden"));
+  return hasEnded("passed-land") && !isHardening;
 }
 
 /** Returns the release that the current attempt migrates, if one has begun and the cluster shows which. */

@@ -32,7 +32,13 @@ const LANDED = landedWith(3);
 const PEERS: Entries = [["unseal-0", "done", { peers: [{ address: "first-0.first-internal:8201" }] }]];
 const BEGUN: Entries = [["network-probe", "done"]];
 const ROLLED_BACK: Entries = [...UNTIL_STOP, ["rollback-resume", "done"]];
+const HARDENING: Entries = [
+  ["inventory-harden", "done"],
+  ["seal-migration", "act"],
+];
 
+const actsOf = (...steps: string[]): Entries =>
+  steps.flatMap((step) => ["act", "done"].map((kind) => [step, kind] as const));
 const second = (): GateFixture =>
   withNeighbour(rendered(standaloneFixture(), { storage: "file" }), "first", "raft");
 const storeSettingsOf = (release: string, { kube }: GateFixture): Promise<void> =>
@@ -95,7 +101,19 @@ describe("a second release in a namespace with a journal", () => {
   ][] = [
     ["is in its cutover", "unfinished", ["first", UNTIL_STOP]],
     ["waits for its merge", "unfinished", ["first", LANDED.slice(0, -1)]],
-    ["is in stage harden", "unfinished", ["first", [...LANDED, ["seal-migration", "act"]]]],
+    ["is in stage harden", "unfinished", ["first", [...LANDED, ...HARDENING]]],
+    [
+      "has begun stage harden after a run without the config key harden",
+      "unfinished",
+      ["first", [...LANDED, ["passed-harden", "done"], ...HARDENING]],
+    ],
+    [
+      "has passed stage harden",
+      "finished",
+      ["first", [...LANDED, ...HARDENING, ["compare-hardened", "done"], ["passed-harden", "done"]]],
+    ],
+    ["has run stage land again", "finished", ["first", [...LANDED, ...actsOf("network-probe", "land-git")]]],
+    ["has added nodes since", "finished", ["first", [...LANDED, ...actsOf("apply-replicas")]]],
     [
       "has cleaned up",
       "finished",
