@@ -72,7 +72,9 @@ function otherMigration(
   const entries = attemptOf(release);
   const other = { release, holder: (entries.at(-1) ?? last).holder };
   if (phaseOf(attemptOf(own)).name === "landed") return { ...other, state: "later" };
-  if (!entries.some(isOfMigration)) return undefined;
+  // Until its last step, a rollback may keep the release paused, and the Secret that records that is the namespace's.
+  if (!entries.some(isOfMigration) && entries.some(isEntryOf("rollback-flux", "done", "found")))
+    return undefined;
   // If only the stored settings show whose the entries are, they must stay.
   return { ...other, state: named !== undefined && isFinished(entries) ? "finished" : "unfinished" };
 }

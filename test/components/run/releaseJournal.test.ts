@@ -31,7 +31,8 @@ const OWN = { namespace: "openbao", release: "openbao" };
 const LANDED = landedWith(3);
 const PEERS: Entries = [["unseal-0", "done", { peers: [{ address: "first-0.first-internal:8201" }] }]];
 const BEGUN: Entries = [["network-probe", "done"]];
-const ROLLED_BACK: Entries = [...UNTIL_STOP, ["rollback-resume", "done"]];
+const STILL_PAUSED: Entries = [...UNTIL_STOP, ["rollback-resume", "done", { suspended: true }]];
+const ROLLED_BACK: Entries = [...STILL_PAUSED, ["rollback-flux", "done"]];
 const HARDENING: Entries = [
   ["inventory-harden", "done"],
   ["seal-migration", "act"],
@@ -120,6 +121,7 @@ describe("a second release in a namespace with a journal", () => {
       ["first", [...LANDED, ["cleanup-file-data", "act"], ["cleanup-file-data", "done"]]],
     ],
     ["was begun by an older release", "finished", [undefined, BEGUN], ["first", LANDED]],
+    ["was rolled back, but is still paused", "unfinished", ["first", STILL_PAUSED]],
     ["was rolled back", undefined, ["first", ROLLED_BACK]],
     [
       "has only been unsealed since this one began",
@@ -161,11 +163,21 @@ describe("a second release in a namespace with a journal", () => {
     assert.equal((await status(fixture)).run?.holder, "own command");
   });
 
-  it("does not take the first one's paused Argo CD Application for its own", async () => {
-    const { kube } = withJournalOf(second(), ["first", UNTIL_STOP]);
-    const path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/first";
-    kube.put(path, {}).put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path }) });
-    assert.equal(await readApplication(kube, { ...OWN, delivery: "argocd" }), undefined);
+  for (const [phase, entries] of [
+    ["its cutover", UNTIL_STOP],
+    ["a rollback", STILL_PAUSED],
+  ] as const)
+    it(`does not take the Argo CD Application that the first has paused in ${phase} for its own`, async () => {
+      const { kube } = withJournalOf(second(), ["first", entries]);
+      const path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/first";
+      kube.put(path, {}).put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path }) });
+      assert.equal(await readApplication(kube, { ...OWN, delivery: "argocd" }), undefined);
+    });
+
+  it("is not sent to stage land if the first has to finish its rollback", async () => {
+    const { outcome, remedy } = await finding(withJournalOf(second(), ["first", STILL_PAUSED]));
+    assert.equal(outcome, "FAIL");
+    assert.match(JSON.stringify(remedy), /Finish the migration of first, or its rollback/);
   });
 });
 

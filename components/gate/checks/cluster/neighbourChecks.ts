@@ -56,7 +56,7 @@ export const neighbourChecks: readonly Check[] = [
         );
       if (other?.state === "unfinished")
         return fail(describeOtherMigration(other), EXPECTED, [
-          `First take ${clean(other.release)} through stage land, with its own stack. Only if this stack was made for that release, set the config back:`,
+          `Finish the migration of ${clean(other.release)}, or its rollback, as the status of its own stack shows. Only if this stack was made for that release, set the config back:`,
           setConfig({ release: other.release }),
         ]);
       const policy = foreignPolicy(state);
