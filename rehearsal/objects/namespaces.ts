@@ -28,7 +28,7 @@ export async function serviceAddress(
 }
 
 /** The label that permits a deletion. Only the rehearsal sets it, when it creates the object. Users set REHEARSAL_LABEL too. */
-const CREATED_LABEL = "openbao-raft-migration/created-by-rehearsal";
+export const CREATED_LABEL = "openbao-raft-migration/created-by-rehearsal";
 /** The labels of what the rehearsal creates. */
 export const OWN_LABELS = { [REHEARSAL_LABEL]: "true", [CREATED_LABEL]: "true" } as const;
 

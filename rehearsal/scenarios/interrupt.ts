@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { failureGuard } from "../failures/failureGuard";
+import { CREATED_LABEL } from "../objects/namespaces";
 import { endRuns } from "../pulumi/pulumiRuns";
 import { onFirstSignal } from "../tools/signals";
 import { toolsReleased } from "../tools/releaseOnSignal";
@@ -76,9 +77,12 @@ export function endThrowAwayOnSignal(
   endOnSignal({ log, left: whatIsLeft(undefined), stopStandIns });
 }
 
-/** Returns a message that says what a failed or interrupted rehearsal leaves behind, and how to remove it. */
+/**
+ * Returns a message that says what a failed or interrupted rehearsal leaves behind, and how to remove it. It names no
+ * namespace, because a signal may come before the rehearsal has checked whose they are.
+ */
 export function whatIsLeft(context: string | undefined): string {
   return context === undefined
     ? "The throw-away cluster is left up; the next run uses it, and `npm run cluster -- down` removes it."
-    : `Your cluster keeps the namespaces openbao and openbao-client; remove them with: kubectl --context '${context}' delete namespace openbao openbao-client`;
+    : `Your cluster keeps the namespaces that the rehearsal has created; remove them with: kubectl --context '${context}' delete namespace -l ${CREATED_LABEL}=true`;
 }

@@ -82,8 +82,11 @@ describe("a rehearsal that is interrupted in a stage", () => {
     assert.deepEqual([code, alive], [130, 0]);
   });
 
-  it("names what it leaves on a cluster of the user's own", () =>
-    assert.match(whatIsLeft("kind-a"), /kubectl --context 'kind-a' delete namespace openbao openbao-client/));
+  it("tells the user to delete only the namespaces that it has created on their own cluster", () =>
+    assert.match(
+      whatIsLeft("kind-a"),
+      /kubectl --context 'kind-a' delete namespace -l openbao-raft-migration\/created-by-rehearsal=true$/,
+    ));
 });
 
 describe("a program that starts pulumi on the throw-away cluster", () => {
