@@ -5,6 +5,7 @@ import { helmReleaseOf, type ReleaseName } from "../release";
 import { describeRelease } from "./fluxCommands";
 import { VALUES } from "../../chart/values";
 import { RECONCILE } from "./fluxOwner";
+import { OPERATOR_RECONCILE } from "./resourceSet";
 
 const PATCH_FILE = "file-storage.yaml";
 
@@ -41,10 +42,11 @@ export const fluxAdvice: DeliveryAdvice = {
     return [
       `Save this patch as ${PATCH_FILE}:`,
       ...values.map((part) => asPatch(name, part)),
+      `A ResourceSet would undo the patch. If one applies the HelmRelease, give it the annotation ${OPERATOR_RECONCILE}=disabled until its template has these values.`,
       "Keep the Kustomization from undoing the patch, and apply it. This needs no merge:",
       kubectl(["annotate", "helmrelease", name, `${RECONCILE}=disabled`, "--overwrite"], { namespace }),
       kubectl(["patch", "helmrelease", name, "--type=merge", "--patch-file", PATCH_FILE], { namespace }),
-      "Later, commit the patch to an overlay that only this cluster reads, and only then remove that annotation.",
+      "Later, commit the patch to an overlay that only this cluster reads, and only then remove the HelmRelease's annotation.",
     ];
   },
   pin: (of, pins, more) =>

@@ -74,6 +74,11 @@ describe("a server that has got the Helm values for Raft from a migrated cluster
     });
   });
 
+  it("is told to pause a ResourceSet, which ignores the annotation for a Kustomization", async () => {
+    const { text } = await shown(withSharedValues(standaloneFixture()), { delivery: "flux" });
+    assert.match(text, /ResourceSet would undo the patch.*fluxcd\.controlplane\.io\/reconcile=disabled/);
+  });
+
   it("pins the version only for its own cluster, if the migrated one has gone on to 2.7", async () => {
     const { text } = await shown(withSharedValues(standaloneFixture(), "2.7.3"), { delivery: "flux" });
     assert.match(text, /For this cluster only, also pin .*server.image.tag to "2.4.0"/);
