@@ -2,8 +2,9 @@
 // below it alone. For Flux that is a Kustomize patch of the HelmRelease, and for Helm a second values file. Both
 // merge maps, replace lists, and remove a key whose value is null.
 import { isDeepStrictEqual } from "node:util";
-import { textAt } from "../cluster/fields";
+import { nameOf, textAt } from "../cluster/fields";
 import { editedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
+import { helmReleaseOf } from "../release/release";
 import { merged } from "../release/values/mergeValues";
 import { refusal } from "../run/landRefusal";
 import { putDocument } from "./putDocument";
@@ -21,6 +22,8 @@ import { yamlRemove } from "./yamlRemove";
 /** The first line of a patch that this program has created. */
 export const PATCH_HEADER =
   "# These values are only for a cluster whose OpenBao has been migrated to Raft.\n";
+
+const NAME_NEW_FILE = 'Name a new file in "openbao-migration:git.patch"';
 
 /** The path of a file in the checkout, and its content. */
 export interface NamedText {
@@ -50,7 +53,7 @@ export function patchEdit(
       'Remove "openbao-migration:git", and commit the values that stage land gives you',
     );
   let text = withDocument(patch, below, release);
-  const own = readPatch({ ...patch, text }, release);
+  const own = readPatch({ ...patch, text }, below, release);
   const values = merged(below.values, own.values);
   const edits = plan(values, below.location);
   const wanted = editedValues(values, edits);
@@ -62,7 +65,7 @@ export function patchEdit(
   for (const edit of edits) {
     const whole = wholeValueOf(edit.path);
     const [present, value] = [
-      valueAt(readPatch({ ...patch, text }, release).values, whole),
+      valueAt(readPatch({ ...patch, text }, below, release).values, whole),
       valueAt(wanted, whole),
     ];
     if (present !== undefined && isDeepStrictEqual(present, value)) continue;
@@ -74,7 +77,7 @@ export function patchEdit(
     if (Array.isArray(present) || (present !== undefined && value === undefined)) text = remove(whole);
     if (value !== undefined || valueAt(below.values, whole) !== undefined) text = set(whole, value ?? null);
   }
-  if (isDeepStrictEqual(merged(below.values, readPatch({ ...patch, text }, release).values), wanted))
+  if (isDeepStrictEqual(merged(below.values, readPatch({ ...patch, text }, below, release).values), wanted))
     return text;
   throw refusal(
     below.location,
@@ -85,15 +88,35 @@ export function patchEdit(
 
 /**
  * Reads the release's document in the patch.
- * @throws LandRefusal if it has a directive, whose effect this program does not compute
+ * @throws LandRefusal if it is for another HelmRelease, or has a directive, whose effect this program does not compute
  */
-export function readPatch({ file, text }: NamedText, release: Release): ReleaseDocument {
+export function readPatch(
+  { file, text }: NamedText,
+  below: ReleaseDocument,
+  release: Release,
+): ReleaseDocument {
   const document = readReleaseDocument(text, file, release);
+  if (release.plainValues !== true && !isPatchOf(document.object, below.object, release))
+    throw refusal(
+      document.location,
+      `the patch has another name or namespace than the HelmRelease in ${below.location}`,
+      NAME_NEW_FILE,
+    );
   if (!JSON.stringify(document.object ?? null).includes('"$patch":')) return document;
   throw refusal(
     document.location,
     "the patch has the directive $patch, which this program does not support",
-    'Name a new file in "openbao-migration:git.patch"',
+    NAME_NEW_FILE,
+  );
+}
+
+/** Kustomize finds an object by the name and namespace in its file, or by those that an overlay has given it. */
+function isPatchOf(patch: unknown, base: unknown, release: Release): boolean {
+  const live = helmReleaseOf({ ...release, helmRelease: release.ref });
+  const namespaces = [undefined, live.namespace, textAt(base, "metadata", "namespace")];
+  return (
+    (nameOf(patch) === live.name || nameOf(patch).includes(nameOf(base))) &&
+    namespaces.includes(textAt(patch, "metadata", "namespace"))
   );
 }
 

@@ -56,7 +56,9 @@ function patchValues(
   const text = file === undefined ? undefined : texts.get(file);
   if (file === undefined || text === undefined) return {};
   if (plainValues !== true && patchListing(file, texts)?.isListed !== true) return {};
-  return readPatch({ file, text }, { ...files, variables }).values;
+  const release = { ...files, variables };
+  const below = readReleaseDocument(requireText(texts, files.helmRelease), files.helmRelease, release);
+  return readPatch({ file, text }, below, release).values;
 }
 
 /** Returns the variables of the cluster and of the file `git.variables`, merged with the same precedence as in Flux. */

@@ -10,7 +10,7 @@ import { kustomizationOf } from "./networkPolicyEdit";
 import { readPatch } from "./patchEdit";
 import { kustomizationsAbove, patchListing } from "./patchListing";
 import { findReaders, type FileReaders } from "./readers/findReaders";
-import type { DescribedRelease } from "./releaseDocument";
+import { readReleaseDocument, type DescribedRelease } from "./releaseDocument";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 
@@ -98,23 +98,24 @@ export function committedPaths(
 /** Proposes the overlay's last patch of the HelmRelease, because it overrides the others, or else a new file. */
 async function overlayOf(
   checkout: string,
-  { ownOverlay, ownPatches }: FileReaders,
+  { file: base, ownOverlay, ownPatches }: FileReaders,
   release: DescribedRelease,
 ): Promise<FileSharing["overlay"]> {
   if (ownOverlay === undefined) return undefined;
   // A patch that is a symbolic link cannot be edited, so a new file is proposed.
-  const texts = await committedTexts(checkout, "HEAD", ownPatches).catch((): Texts => new Map());
+  const texts = await committedTexts(checkout, "HEAD", [base, ...ownPatches]).catch((): Texts => new Map());
   const folder = posix.dirname(ownOverlay);
   const isBelowOverlay = (file: string): boolean => !posix.relative(folder, file).startsWith("../");
   const existing = ownPatches.findLast(
-    (file) => isBelowOverlay(file) && patchesRelease(file, texts, release),
+    (file) => isBelowOverlay(file) && patchesRelease(file, base, texts, { ...release, patch: file }),
   );
   return { kustomization: ownOverlay, patch: existing ?? posix.join(folder, NEW_PATCH) };
 }
 
-function patchesRelease(file: string, texts: Texts, release: DescribedRelease): boolean {
+function patchesRelease(file: string, base: string, texts: Texts, release: DescribedRelease): boolean {
   try {
-    const { object } = readPatch({ file, text: texts.get(file) ?? "" }, { ...release, patch: file });
+    const below = readReleaseDocument(texts.get(base) ?? "", base, release);
+    const { object } = readPatch({ file, text: texts.get(file) ?? "" }, below, release);
     return !Object.hasOwn(object as object, "sops");
   } catch (error) {
     if (error instanceof LandRefusal) return false;

@@ -148,6 +148,18 @@ describe("a landing through git.patch (F121)", () => {
   for (const [title, files, more, message] of [
     ["a patch outside every overlay", {}, { patch: "raft.yaml" }, /no kustomization in this folder or above/],
     ["a JSON patch", { [PATCH]: "- { op: add, path: /a, value: 1 }\n" }, {}, /has no HelmRelease openbao/],
+    [
+      "the patch of a HelmRelease with a part of this one's name",
+      { [PATCH]: OWN_PATCH.replace("name: openbao", "name: bao") },
+      {},
+      /another name or namespace than the HelmRelease in apps\/base/,
+    ],
+    [
+      "the patch of a HelmRelease in another namespace",
+      { [PATCH]: OWN_PATCH.replace("namespace: openbao", "namespace: second") },
+      {},
+      /another name or namespace than the HelmRelease in apps\/base/,
+    ],
     ["a patch with a directive", { [PATCH]: `${OWN_PATCH}      $patch: replace\n` }, {}, /directive \$patch/],
     [
       "a second values file that is missing",
