@@ -1,6 +1,6 @@
 // Kustomize applies a patch only if a kustomization lists it. This file finds that kustomization, and adds the entry.
 import { posix } from "node:path";
-import { listAt, textAt } from "../cluster/fields";
+import { at, listAt, textAt } from "../cluster/fields";
 import { refusal } from "../run/landRefusal";
 import type { Texts } from "./texts";
 import { yamlEdit } from "./yamlEdit";
@@ -35,9 +35,7 @@ export function patchListing(patch: string, texts: Texts): PatchListing | undefi
       ...listAt(content, "patches").map((entry) => textAt(entry, "path")),
       ...listAt(content, "patchesStrategicMerge"),
     ];
-    const isPatch = (path: unknown): boolean =>
-      typeof path === "string" && posix.join(posix.dirname(kustomization), path) === posix.normalize(patch);
-    if (paths.some(isPatch)) return { kustomization, isListed: true };
+    if (paths.some((path) => leadsTo(patch, kustomization, path))) return { kustomization, isListed: true };
     nearest ??= kustomization;
   }
   return nearest === undefined ? undefined : { kustomization: nearest, isListed: false };
@@ -46,7 +44,7 @@ export function patchListing(patch: string, texts: Texts): PatchListing | undefi
 /**
  * Returns the path and the content of the kustomization that lists the patch. A new entry comes last, so that the
  * patch overrides the others.
- * @throws LandRefusal if no kustomization is above the patch
+ * @throws LandRefusal if no kustomization is above the patch, or if its entry can select several objects
  */
 export function listPatch(patch: string, texts: Texts): readonly [file: string, text: string] {
   const listing = patchListing(patch, texts);
@@ -58,10 +56,29 @@ export function listPatch(patch: string, texts: Texts): readonly [file: string, 
     );
   const { kustomization: file, isListed } = listing;
   const text = texts.get(file) ?? "";
+  const isWide = (entry: unknown): boolean =>
+    hasWideTarget(entry) && leadsTo(patch, file, textAt(entry, "path"));
+  if (listAt(contentOf(file, texts), "patches").some(isWide))
+    throw refusal(
+      file,
+      `the target of ${patch} does not name one object, so other HelmReleases could get OpenBao's values too`,
+      'Add the HelmRelease\'s name to that target, or name a new file in "openbao-migration:git.patch"',
+    );
   if (isListed) return [file, text];
   const path = ["patches", listAt(contentOf(file, texts), "patches").length];
   const value = { path: posix.relative(posix.dirname(file), posix.normalize(patch)) };
   return [file, yamlEdit(text, file, 0, [{ path, value }])];
+}
+
+/** Returns true for an entry of `patches` whose target has no name, or a pattern. Kustomize then ignores the patch's name. */
+export function hasWideTarget(entry: unknown): boolean {
+  return Boolean(at(entry, "target")) && !/^[\w.-]+$/.test(textAt(entry, "target", "name") ?? "");
+}
+
+function leadsTo(patch: string, kustomization: string, path: unknown): boolean {
+  return (
+    typeof path === "string" && posix.join(posix.dirname(kustomization), path) === posix.normalize(patch)
+  );
 }
 
 /** Returns undefined if the file is missing, or if it contains one of Flux's Kustomization objects. */

@@ -1,5 +1,6 @@
 // Reads the kustomization files of a commit.
 import { at, isMap, textAt } from "../../cluster/fields";
+import { hasWideTarget } from "../patchListing";
 import type { CommitTree } from "./commitTree";
 
 const FILE_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -18,7 +19,7 @@ export interface Kustomization {
   /** Every file and folder that it reads. */
   readonly paths: readonly string[];
   readonly components: readonly string[];
-  /** The files that may be strategic-merge patches, in the order of application. */
+  /** The files that may be strategic-merge patches of one object, in the order of application. */
   readonly patches: readonly string[];
 }
 
@@ -53,8 +54,12 @@ function kustomizationOf(tree: CommitTree, folder: string, file: string): Kustom
     ...itemsAt(chart, "additionalValuesFiles"),
   ]);
   const components = resolve(list("components"));
-  const patches = resolve([...list("patchesStrategicMerge"), ...pathsIn("patches")]);
-  const others = [...LISTS_OF_PATHS.flatMap(list), ...pathsIn("patchesJson6902"), ...pathsIn("replacements")];
+  const narrow = list("patches").flatMap((entry) => (hasWideTarget(entry) ? [] : [at(entry, "path")]));
+  const patches = resolve([...list("patchesStrategicMerge"), ...narrow]);
+  const others = [
+    ...LISTS_OF_PATHS.flatMap(list),
+    ...["patches", "patchesJson6902", "replacements"].flatMap(pathsIn),
+  ];
   return {
     file,
     isComponent: at(document, "kind") === "Component",

@@ -160,6 +160,12 @@ describe("a landing through git.patch (F121)", () => {
       {},
       /another name or namespace than the HelmRelease in apps\/base/,
     ],
+    [
+      "a patch for every HelmRelease",
+      { [PATCH]: OWN_PATCH, [OVERLAY]: `${LISTING}    target: { kind: HelmRelease }\n` },
+      {},
+      /does not name one object/,
+    ],
     ["a patch with a directive", { [PATCH]: `${OWN_PATCH}      $patch: replace\n` }, {}, /directive \$patch/],
     [
       "a second values file that is missing",

@@ -81,9 +81,10 @@ describe("the check shared-files (F121)", () => {
       stringify({ apiVersion: "helm.toolkit.fluxcd.io/v2", kind: "HelmRelease", metadata: { name } });
     const files = {
       "apps/staging/kustomization.yaml":
-        "resources: [../base]\npatches: [{ path: bao.yaml }, { path: other.yaml }, { path: similar.yaml }]\n",
+        "resources: [../base]\npatches: [{ path: bao.yaml, target: { name: openbao } }, { path: other.yaml }, { path: similar.yaml }, { path: all.yaml, target: { kind: HelmRelease } }]\n",
       "apps/staging/bao.yaml": patchOf("openbao"),
       "apps/staging/other.yaml": patchOf("velero"),
+      "apps/staging/all.yaml": patchOf("openbao"),
       "apps/staging/similar.yaml": patchOf("bao"),
     };
     assert.match((await judge({ files })).shared.remedy, /git\.patch apps\/staging\/bao\.yaml/);
