@@ -27,7 +27,9 @@ const NEW_PATCH = "openbao-raft-patch.yaml";
 const MAX_NAMED = 8;
 
 /** A file that this program would commit to, and that another cluster or installation reads. */
-export interface SharedFile extends Pick<FileReaders, "file" | "others" | "isOwnUnknown" | "ownOverlay"> {
+export interface SharedFile extends Pick<FileReaders, "file" | "others" | "isOwnUnknown"> {
+  /** The innermost kustomization file that leads to the file and that only this cluster reads, if known. */
+  readonly ownOverlay?: string;
   /** The config key that leads to the file. */
   readonly key: FileKey;
 }
@@ -72,14 +74,16 @@ export async function findSharedFiles(git: CommittedPaths, here: LiveInstallatio
     found.find((one) => one.file === posix.normalize(file ?? ""));
 
   const shared = targets.flatMap(({ key, file }): SharedFile[] => {
-    const { others = [], isOwnUnknown = false, ownOverlay } = readersOf(file) ?? {};
-    return others.length === 0 ? [] : [{ key, file, others, isOwnUnknown, ownOverlay }];
+    const { others = [], isOwnUnknown = false, ownOverlays } = readersOf(file) ?? {};
+    return others.length === 0 ? [] : [{ key, file, others, isOwnUnknown, ownOverlay: ownOverlays?.[0] }];
   });
   const base = readersOf(helmRelease);
   const overlay = base && (await overlayOf(checkout, base, here));
   const isUnread = base?.isReadHere === true && readersOf(listing?.kustomization)?.isReadHere === false;
   const isBesideOverlay =
-    listing?.isListed === false && overlay !== undefined && listing.kustomization !== overlay.kustomization;
+    listing?.isListed === false &&
+    overlay !== undefined &&
+    !base?.ownOverlays.includes(listing.kustomization);
   return {
     shared,
     ...(overlay && { overlay }),
@@ -95,21 +99,22 @@ export function committedPaths(
   return { ...others, ...(replicas > 1 && { replicaFloor }), ...(makesNewKeys && { keySecret }) };
 }
 
-/** Proposes the overlay's last patch of the HelmRelease, because it overrides the others, or else a new file. */
+/** Proposes the overlays' last patch of the HelmRelease, because it overrides the others, or else a new file. */
 async function overlayOf(
   checkout: string,
-  { file: base, ownOverlay, ownPatches }: FileReaders,
+  { file: base, ownOverlays, ownPatches }: FileReaders,
   release: DescribedRelease,
 ): Promise<FileSharing["overlay"]> {
+  const [ownOverlay] = ownOverlays;
   if (ownOverlay === undefined) return undefined;
   // A patch that is a symbolic link cannot be edited, so a new file is proposed.
   const texts = await committedTexts(checkout, "HEAD", [base, ...ownPatches]).catch((): Texts => new Map());
-  const folder = posix.dirname(ownOverlay);
-  const isBelowOverlay = (file: string): boolean => !posix.relative(folder, file).startsWith("../");
+  const isBelowOverlay = (file: string): boolean =>
+    ownOverlays.some((one) => !posix.relative(posix.dirname(one), file).startsWith("../"));
   const existing = ownPatches.findLast(
     (file) => isBelowOverlay(file) && patchesRelease(file, base, texts, { ...release, patch: file }),
   );
-  return { kustomization: ownOverlay, patch: existing ?? posix.join(folder, NEW_PATCH) };
+  return { kustomization: ownOverlay, patch: existing ?? posix.join(posix.dirname(ownOverlay), NEW_PATCH) };
 }
 
 function patchesRelease(file: string, base: string, texts: Texts, release: DescribedRelease): boolean {

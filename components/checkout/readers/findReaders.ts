@@ -27,10 +27,10 @@ export interface FileReaders {
   readonly others: readonly string[];
   /** True if several readers were found and nothing shows which is this cluster's. `others` then has all. */
   readonly isOwnUnknown: boolean;
-  /** The innermost kustomization file that leads to the file and that only this cluster reads, if known. */
-  readonly ownOverlay?: string;
+  /** The kustomization files that lead to the file and that only this cluster reads, the innermost first. */
+  readonly ownOverlays: readonly string[];
   /**
-   * The strategic-merge patches of that overlay, of those around it and of their components, in the order of
+   * The strategic-merge patches of those overlays and of their components, in the order of
    * application. A patch that another reader of the file lists too is left out.
    */
   readonly ownPatches: readonly string[];
@@ -87,9 +87,9 @@ function fromCheckout({ prefix }: CommitTree, path: string): string {
 async function ownPlaces(
   { tree, kustomizations }: Graph,
   { own, others }: Installations,
-): Promise<Pick<FileReaders, "ownOverlay" | "ownPatches">> {
+): Promise<Pick<FileReaders, "ownOverlays" | "ownPatches">> {
   const [first] = own;
-  if (first === undefined) return { ownPatches: [] };
+  if (first === undefined) return { ownOverlays: [], ownPatches: [] };
   // A top that also reads the file for this installation only counts with its other route.
   const ownTops = new Set(own.map(({ route }) => route.top));
   const routes = others.flat().map(({ route }) => route);
@@ -110,7 +110,7 @@ async function ownPlaces(
   const patches = [...patchesIn(overlays)].filter((patch) => !sharedPatches.has(patch));
   await tree.load(patches);
   return {
-    ...(overlays[0] && { ownOverlay: fromCheckout(tree, overlays[0].kustomization!.file) }),
+    ownOverlays: overlays.map(({ kustomization }) => fromCheckout(tree, kustomization!.file)),
     // A JSON patch is a list of operations.
     ownPatches: patches
       .filter((one) => !Array.isArray(tree.documents(one)[0]))

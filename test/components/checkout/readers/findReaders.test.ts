@@ -47,10 +47,10 @@ async function assertUnknown(
   here?: ThisCluster,
   file = FILE,
 ): Promise<void> {
-  const { others, isOwnUnknown, ownOverlay } = await readersOf(file, files, here);
+  const { others, isOwnUnknown, ownOverlays } = await readersOf(file, files, here);
   assert.deepEqual(
-    { others, isOwnUnknown, ownOverlay },
-    { others: expected, isOwnUnknown: true, ownOverlay: undefined },
+    { others, isOwnUnknown, ownOverlays },
+    { others: expected, isOwnUnknown: true, ownOverlays: [] },
   );
 }
 
@@ -93,7 +93,7 @@ describe("the readers of a file, through Kustomize", () => {
       others: [PRODUCTION_OVERLAY],
       isOwnUnknown: false,
       isReadHere: true,
-      ownOverlay: "apps/overlays/staging/kustomization.yaml",
+      ownOverlays: ["apps/overlays/staging/kustomization.yaml"],
       ownPatches: ["small/first", "old", "last"].map((name) => `apps/overlays/staging/${name}.yaml`),
     });
   });
@@ -105,7 +105,7 @@ describe("the readers of a file, through Kustomize", () => {
       ...kustomize("apps/overlays/staging/openbao", ["../../../base"]),
     };
     assert.equal(
-      (await readersOf(FILE, files, live(OWNER))).ownOverlay,
+      (await readersOf(FILE, files, live(OWNER))).ownOverlays[0],
       "apps/overlays/staging/openbao/kustomization.yaml",
     );
   });
@@ -170,8 +170,8 @@ describe("the readers of a file, through Kustomize", () => {
       ...kustomize("apps/blue", ["../base"], { namespace: "openbao" }),
       ...kustomize("apps/green", ["../base"], { namespace: "second" }),
     };
-    const { others, ownOverlay } = await readersOf(FILE, files, live(flux("apps", "apps")));
-    assert.deepEqual([others, ownOverlay], [["the overlay apps/green"], "apps/blue/kustomization.yaml"]);
+    const { others, ownOverlays } = await readersOf(FILE, files, live(flux("apps", "apps")));
+    assert.deepEqual([others, ownOverlays[0]], [["the overlay apps/green"], "apps/blue/kustomization.yaml"]);
   });
 
   it("leave out lists above the overlay, and unused bases and components", async () => {
@@ -272,7 +272,7 @@ describe("the readers of a file, through Flux", () => {
   it("include another cluster's Kustomization with the same path and no overlay", async () => {
     await assertOthers([inFile("prod")], samePath, live(apps, rootOf("staging")));
     assert.equal(
-      (await readersOf(FILE, { ...samePath, ...BASE }, live(apps, rootOf("staging")))).ownOverlay,
+      (await readersOf(FILE, { ...samePath, ...BASE }, live(apps, rootOf("staging")))).ownOverlays[0],
       undefined,
     );
   });
@@ -607,7 +607,7 @@ describe("the search for readers", () => {
     assert.deepEqual(found?.others, [
       "Kustomization apps (../clusters/prod.yaml) with the overlay overlays/production",
     ]);
-    assert.equal(found.ownOverlay, "overlays/staging/kustomization.yaml");
+    assert.equal(found.ownOverlays[0], "overlays/staging/kustomization.yaml");
   });
 
   it("survives broken, binary and huge files, cycles, and paths that leave the repository", async () => {

@@ -90,6 +90,28 @@ describe("the check shared-files (F121)", () => {
     assert.match((await judge({ files })).shared.remedy, /git\.patch apps\/staging\/bao\.yaml/);
   });
 
+  describe("where this cluster's overlay has a folder for OpenBao", () => {
+    const files = {
+      "apps/staging/kustomization.yaml": "resources: [openbao]\n",
+      "apps/staging/openbao/kustomization.yaml": "resources: [../../base]\n",
+    };
+
+    it("accepts a new patch in the outer folder", async () => {
+      const { shared, patch } = await judge({ files, git: { patch: PATCH } });
+      assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "PASS"]);
+    });
+
+    it("proposes the outer folder's patch, which would override one in the inner folder", async () => {
+      const outer = {
+        "apps/staging/kustomization.yaml": "resources: [openbao]\npatches: [{ path: bao.yaml }]\n",
+        "apps/staging/bao.yaml":
+          "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: { name: openbao }\n",
+      };
+      const { shared } = await judge({ files: { ...files, ...outer } });
+      assert.match(shared.remedy, /git\.patch apps\/staging\/bao\.yaml/);
+    });
+  });
+
   describe("where two clusters have the same path and no overlay", () => {
     const files = {
       "apps/staging/kustomization.yaml": undefined,
