@@ -51,16 +51,20 @@ export class Graph {
     const inGit = manifests.map(({ object }) => object);
     const context = { tree, repositories: new Repositories(tree, remotes, inGit, owner) };
     const graph = new Graph(tree, kustomizations);
+    const written: Applier[] = [];
     for (const { file, object } of manifests) {
       const isSet = at(object, "kind") === "ApplicationSet";
       for (const one of isSet
         ? await applicationsOf(context, object, file)
         : [applierOf(context, object, file)])
-        if (one !== undefined) graph.inGit.push(graph.addApplier(withoutPlaceholders(one)));
+        if (one !== undefined) written.push(withoutPlaceholders(one));
     }
     const own = applierOf(context, owner);
+    const live = objects.flatMap((object) => applierOf(context, object) ?? []);
+    for (const one of written)
+      graph.inGit.push(graph.addApplier(isUnfinished(one, [written, live]) ? { ...one, targets: [] } : one));
     if (own !== undefined) graph.live.push((graph.owner = graph.addApplier(own)));
-    for (const one of objects.flatMap((object) => applierOf(context, object) ?? []))
+    for (const one of live)
       if (one.kind !== own?.kind || one.name !== own.name || one.objectNamespace !== own.objectNamespace)
         graph.live.push(graph.addApplier(one));
     for (const folder of kustomizations.keys()) graph.listed(folder);
@@ -146,6 +150,16 @@ export class Graph {
 function connect(reader: Node, read: Node): void {
   reader.reads.add(read);
   read.readers.add(reader);
+}
+
+/**
+ * Returns true for a Flux Kustomization without a path of its own, if a patch or the live object gives it one.
+ * As it is written, it would apply the whole repository, and make one cluster of all.
+ */
+function isUnfinished({ kind, name, targets }: Applier, appliers: readonly Applier[][]): boolean {
+  const hasPath = (other: Applier): boolean =>
+    other.kind === kind && other.name === name && Boolean(other.targets[0]?.path);
+  return kind === "Kustomization" && targets[0]?.path === "" && appliers.some((some) => some.some(hasPath));
 }
 
 /** A field that a template or a variable fills in is treated as if it were absent. */

@@ -384,6 +384,24 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
+  it("include the other overlay if each cluster patches its path into one Kustomization", async () => {
+    const tenant = (cluster: string): Files => ({
+      ...kustomize(`tenants/${cluster}`, ["../base/sync.yaml"], { patches: [{ patch: "..." }] }),
+      ...bootstrapped(cluster, flux("tenants", `tenants/${cluster}`)),
+    });
+    const files = {
+      ...BOTH,
+      "tenants/base/sync.yaml": [flux("apps", "./")],
+      ...tenant("staging"),
+      ...tenant("production"),
+    };
+    await assertOthers(
+      [PRODUCTION_OVERLAY],
+      files,
+      live(OWNER, flux("tenants", "tenants/staging"), rootOf("staging")),
+    );
+  });
+
   it("include another cluster's HelmRelease with the same values file", async () => {
     const chart = {
       spec: {
