@@ -6,6 +6,7 @@ import { affixesOf, itemsAt } from "./kustomizations";
 import { hasPlaceholder, joinPath } from "./paths";
 import { sourcesOf, type Repositories } from "./repositories";
 
+const RENAME = /targetNamespace|releaseName|\/metadata\/name/;
 const IN_CLUSTER = /^(in-cluster|https:\/\/kubernetes\.default(\.svc(\.cluster\.local)?)?(:443)?\/?)$/;
 
 export interface Target {
@@ -35,6 +36,8 @@ export interface Applier {
   /** The name of its Helm release, or the prefix and suffix that it gives to names. */
   readonly instance: string;
   readonly chart: string;
+  /** Those of a Flux Kustomization's patches that can give a release another name or namespace. */
+  readonly renames?: string;
   /** The variables of Flux's `postBuild`, and the names of the objects with more of them. */
   readonly variables?: { readonly values: Readonly<Record<string, string>>; readonly from: string };
   readonly targets: readonly Target[];
@@ -66,6 +69,10 @@ export function applierOf(context: Context, object: unknown, file?: string): App
     kind,
     instance: affixesOf(spec),
     chart: "",
+    renames: itemsAt(spec, "patches")
+      .map((one) => textAt(one, "patch") ?? "")
+      .filter((one) => RENAME.test(one))
+      .join(),
     variables: { values: labelsAt(spec, "postBuild", "substitute"), from: from.join() },
     targets: path === undefined ? [] : targetsOf("flux", [path, ...components]),
   };

@@ -42,7 +42,7 @@ export function installationsOf(search: Search, file: string): Installations {
   const many: Reading[][] = [];
   for (const one of readingsOf(search, file)) {
     if (one.route.top.applier?.isMany) many.push([one]);
-    else addTo(groups, JSON.stringify([one.cluster.id, one.namespace, one.instance]), one);
+    else addTo(groups, JSON.stringify([one.cluster.id, one.namespace, one.instance, one.route.patches]), one);
   }
   const all = [...groups.values()];
   const local = all.filter(([one]) => isLocal(search, one!.cluster) && !isSecondRelease(search, file, one!));

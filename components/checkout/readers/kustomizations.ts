@@ -5,6 +5,7 @@ import type { CommitTree } from "./commitTree";
 
 const FILE_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 const LISTS_OF_PATHS = ["resources", "bases", "transformers", "generators", "configurations"];
+const PATCH_KEYS = ["patches", "patchesStrategicMerge", "patchesJson6902", "replacements"];
 const NEUTRAL_KEYS = ["apiVersion", "kind", "metadata", "resources", "bases"];
 
 /** All paths are resolved from the top of the repository. */
@@ -13,6 +14,7 @@ export interface Kustomization {
   readonly isComponent: boolean;
   /** True if it lists resources and changes nothing in them. */
   readonly isPlainList: boolean;
+  readonly hasPatches: boolean;
   readonly namespace: string;
   /** The prefix and suffix that it gives to names, or "". */
   readonly affixes: string;
@@ -64,6 +66,7 @@ function kustomizationOf(tree: CommitTree, folder: string, file: string): Kustom
     file,
     isComponent: at(document, "kind") === "Component",
     isPlainList: isMap(document) && Object.keys(document).every((key) => NEUTRAL_KEYS.includes(key)),
+    hasPatches: PATCH_KEYS.some((key) => list(key).length > 0),
     namespace: textAt(document, "namespace") ?? "",
     affixes: affixesOf(document),
     paths: [...components, ...patches, ...resolve([...others, ...generated, ...values])],

@@ -6,7 +6,7 @@ import { environmentOf, folderOf, isInBase, isInside, reachable } from "./paths"
 /** Name prefixes can double the number of routes at each level of a repository. */
 const MAX_ROUTES_PER_NODE = 200;
 
-/** One way in which `top` reads a file. Two routes from one top differ in the namespace or the names. */
+/** One way in which `top` reads a file. Two routes from one top differ in the namespace, names or patches. */
 export interface Route {
   readonly top: Node;
   /** The rest of the route, towards the file. */
@@ -14,6 +14,8 @@ export interface Route {
   /** The namespace that the outermost kustomization sets, or "". */
   readonly namespace: string;
   readonly affixes: string;
+  /** Identifies the patches on the route, which may give the release another name or namespace. */
+  readonly patches: string;
   /** The HelmRelease that reads the file. */
   readonly release?: Applier;
   readonly hasComponent: boolean;
@@ -31,7 +33,7 @@ export function routesTo(file: Node): Route[] {
   const idle = idleNodes(file, readersOf);
   const routes: Route[] = [];
   const seen = new Map<Node, Set<string>>();
-  const queue: Route[] = [{ top: file, namespace: "", affixes: "", hasComponent: false }];
+  const queue: Route[] = [{ top: file, namespace: "", affixes: "", patches: "", hasComponent: false }];
   for (const route of queue) {
     const readers = readersOf(route.top).filter((node) => !idle.has(node));
     if (readers.length === 0 && route.top !== file) routes.push(route);
@@ -41,6 +43,8 @@ export function routesTo(file: Node): Route[] {
         below: route,
         namespace: top.kustomization?.namespace || route.namespace,
         affixes: route.affixes + (top.kustomization?.affixes ?? ""),
+        patches:
+          route.patches + (top.kustomization?.hasPatches ? `${top.path}\0` : (top.applier?.renames ?? "")),
         release: route.release ?? (top.applier?.kind === "HelmRelease" ? top.applier : undefined),
         hasComponent: route.hasComponent || top.kustomization?.isComponent === true,
       };
@@ -48,6 +52,7 @@ export function routesTo(file: Node): Route[] {
       const key = [
         next.namespace,
         next.affixes,
+        next.patches,
         release?.instance,
         release?.namespace,
         release?.objectNamespace,

@@ -402,6 +402,23 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
+  it("include a second installation in this cluster that only patches set apart", async () => {
+    const patched = (name: string): Files =>
+      kustomize(`apps/${name}`, ["../base"], { patches: [{ path: "names.yaml" }] });
+    const files = { ...BASE, ...patched("blue"), ...patched("green") };
+    const both = live(flux("blue", "apps/blue"), flux("green", "apps/green"));
+    await assertOthers(["Kustomization green (in this cluster) with the overlay apps/green"], files, both);
+    const listed = { ...files, ...kustomize("apps", ["blue", "green"]) };
+    await assertUnknown(["the overlay apps/blue", "the overlay apps/green"], listed, live(apps));
+
+    const patches = [{ patch: "[{ op: add, path: /spec/targetNamespace, value: second }]" }];
+    await assertOthers(
+      ["Kustomization second (in this cluster)"],
+      BASE,
+      live(apps, flux("second", "apps", { patches })),
+    );
+  });
+
   it("include another cluster's HelmRelease with the same values file", async () => {
     const chart = {
       spec: {
