@@ -1,5 +1,6 @@
 // Tells which clusters an applier or overlay belongs to. A cluster is known by its root: a live object, a
 // destination, or the manifest or overlay that nothing else in the repository applies.
+import type { Applier } from "./appliers";
 import type { ApplierNode, Graph, Node } from "./graph";
 import { addTo, reachable } from "./paths";
 import { routesTo, type Route } from "./routes";
@@ -49,9 +50,15 @@ export class Clusters {
     const manifests = (): ApplierNode[] =>
       [applier.name, ""].flatMap((name) => this.manifestsByName.get(name) ?? []);
     const live = applier.name === "" ? this.graph.live : (this.liveByName.get(applier.name) ?? []);
+    // A kustomization can replace the namespace of a manifest.
+    const isMoved = ({ file }: Applier, { objectNamespace }: Applier): boolean =>
+      file !== undefined && this.routesTo(file).some(({ namespace }) => namespace === objectNamespace);
     return (applier.file === undefined ? manifests() : live).filter(
       ({ applier: other }) =>
-        other.kind === applier.kind && agree(other.objectNamespace, applier.objectNamespace),
+        other.kind === applier.kind &&
+        (agree(other.objectNamespace, applier.objectNamespace) ||
+          isMoved(applier, other) ||
+          isMoved(other, applier)),
     );
   }
 

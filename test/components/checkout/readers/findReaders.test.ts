@@ -419,6 +419,17 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
+  it("do not include the owner's manifest if a kustomization moves it to the only namespace that can be listed", async () => {
+    const own = flux("openbao", "apps/base");
+    const files = {
+      ...BASE,
+      "sync/openbao.yaml": [own],
+      ...kustomize("sync", ["openbao.yaml"], { namespace: "openbao" }),
+      ...bootstrapped("home", flux("sync", "sync")),
+    };
+    await assertOthers([], files, live({ ...own, metadata: { name: "openbao", namespace: "openbao" } }));
+  });
+
   it("include another cluster's HelmRelease with the same values file", async () => {
     const chart = {
       spec: {
