@@ -1,6 +1,7 @@
 // An applier is an object that makes a controller read this repository: a Flux Kustomization, a HelmRelease, or
 // an Argo CD Application. This file finds out what each one reads, and where it installs the result.
 import { at, labelsAt, nameOf, textAt } from "../../cluster/fields";
+import { applicationSetOf } from "../../release/argocd/argoApplications";
 import type { CommitTree } from "./commitTree";
 import { affixesOf, itemsAt } from "./kustomizations";
 import { hasPlaceholder, joinPath } from "./paths";
@@ -161,6 +162,7 @@ export function applicationOf(context: Context, object: unknown, file?: string, 
     name,
     objectNamespace: text(object, "metadata", "namespace"),
     file,
+    set: applicationSetOf(object),
     destination: IN_CLUSTER.test(destination) ? "" : destination,
     namespace,
     defaultNamespace: text(object, "spec", "destination", "namespace"),

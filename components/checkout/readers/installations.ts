@@ -120,12 +120,12 @@ function readingsOf(search: Search, file: string): Reading[] {
       instance: fill([release?.instance, applier?.instance, route.affixes, nameLines].join("")),
       chart: release?.chart ?? applier?.chart ?? "",
     };
-    // The live object shows what became of a manifest, after all patches and variables.
+    // The live object shows what became of a manifest, after all patches, variables and generators.
     const isLive = ({ id }: Cluster): boolean =>
       applier?.file !== undefined &&
-      applier.isMany !== true &&
       clusters
         .namesakesOf(top)
+        .filter((live) => applier.isMany !== true || live.applier.set === applier.set)
         .filter((live) => applier.name !== "" || tops.has(live))
         .some((live) => id === LOCAL || id === clusters.of(live)[0]?.id);
     return clusters

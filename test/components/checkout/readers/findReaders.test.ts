@@ -603,6 +603,21 @@ describe("the readers of a file, through Argo CD", () => {
       await assertOthers([], files, here, "values/staging.yaml");
     });
 
+    it("are only the live Applications of a clusters generator that runs in this cluster", async () => {
+      const generated = (name: string, destination?: object): object => ({
+        ...application(name, chartWith([values]), destination),
+        metadata: { name, namespace: "argocd", ownerReferences: [{ kind: "ApplicationSet", name: "fleet" }] },
+      });
+      const files = setOf({ clusters: {} }, [values]);
+      const local = generated("openbao-in-cluster");
+      await assertOthers([], files, live(local), values);
+      const { others } = await readersOf(values, files, live(local, generated("openbao-prod", REMOTE)));
+      assert.match(others.join(), /^Application openbao-prod [^,]*$/);
+
+      const withCopy = { ...files, "prod/set.yaml": files["set.yaml"]! };
+      assert.match((await readersOf(values, withCopy, live(local))).others.join(), /prod\/set\.yaml/);
+    });
+
     it("still find sharing if the names of the Applications cannot be rendered", async () => {
       const files = setOf(list, [values], "{{ .name | lower }}");
       await assertOthers(
