@@ -2,7 +2,7 @@
 import { textAt } from "../../cluster/fields";
 import { LOCAL, type Cluster, type Clusters } from "./clusters";
 import type { Graph, Node } from "./graph";
-import { addTo, areSiblingEnvironments, reachable } from "./paths";
+import { addTo, areSiblingEnvironments, isAside, reachable } from "./paths";
 import { nodesOf, routesTo, type Route } from "./routes";
 
 /** Matches a file with a release or the chart's values, and an empty or new file, which may get them. */
@@ -130,7 +130,7 @@ function readingsOf(search: Search, file: string): Reading[] {
         .some((live) => id === LOCAL || id === clusters.of(live)[0]?.id);
     return clusters
       .of(top)
-      .filter((cluster) => !isLive(cluster))
+      .filter((cluster) => !isLive(cluster) && (cluster.id === LOCAL || !isAside(cluster.root.path, file)))
       .map((cluster) => (group === undefined || cluster.id === LOCAL ? cluster : { ...cluster, id: group }))
       .map((cluster) => ({ ...reading, cluster }));
   });

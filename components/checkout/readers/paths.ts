@@ -4,6 +4,9 @@ import { posix } from "node:path";
 const BASE = /^_?(bases?|common|shared|components)$/;
 const GROUP_OF_ENVIRONMENTS = /^(overlays|clusters|envs?|environments|providers|stages)$/;
 const ENVIRONMENT = /^(prod|production|staging|stage|dev|development|test|qa|uat)([-_].*)?$/;
+const UNUSED = /^[._]?(docs?|examples?|samples?|archived?)$/;
+/** This folder installs a cluster's first objects, before a controller takes them over. */
+const BOOTSTRAP = /^((k8s|kubernetes)\/)?bootstrap$/;
 /** A regular expression with more wildcards could take very long to fail. */
 const MAX_WILDCARDS = 5;
 
@@ -55,6 +58,13 @@ export function isInBase(path: string, file = ""): boolean {
     return BASE.test(part) && (folder === fileBase || !isInside(file, folder));
   };
   return environmentOf(path) === "" && path.split("/").some(isBase);
+}
+
+/** Returns true if the path is the folder `bootstrap`, or in a folder such as `examples` that does not have `file`. */
+export function isAside(path: string, file: string): boolean {
+  const parts = path.split("/");
+  const folder = parts.slice(0, parts.findIndex((part) => UNUSED.test(part)) + 1).join("/");
+  return BOOTSTRAP.test(path) || (!isInside(file, folder) && environmentOf(folder) === "");
 }
 
 /**

@@ -430,6 +430,24 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([], files, live({ ...own, metadata: { name: "openbao", namespace: "openbao" } }));
   });
 
+  it("leave out examples, archives and the folder bootstrap, but not a cluster with such a name", async () => {
+    const files = {
+      ...STAGING,
+      ...bootstrapped("staging", OWNER),
+      ...kustomize("examples/minimal", ["../../apps/base"]),
+      ...kustomize("bootstrap", ["../apps/base"], { namespace: "openbao" }),
+      ".archive/apps.yaml": [OWNER],
+      "docs/apps.yaml": [OWNER],
+    };
+    for (const here of [live(OWNER, rootOf("staging")), live(OWNER), NO_OBJECTS])
+      await assertOthers([], files, here);
+    await assertOthers(
+      [inFile("docs")],
+      { ...files, ...bootstrapped("docs", OWNER) },
+      live(OWNER, rootOf("staging")),
+    );
+  });
+
   it("include another cluster's HelmRelease with the same values file", async () => {
     const chart = {
       spec: {
