@@ -1,5 +1,14 @@
 import { reaches } from "../../../config/configSchema";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check, type Judgement } from "../check";
+import {
+  fail,
+  failIfAny,
+  notApplicable,
+  pass,
+  judgeObserved,
+  shortList,
+  type Check,
+  type Judgement,
+} from "../check";
 import { timeOf } from "../../../cluster/fields";
 import { isHeld } from "../../read/cluster/readLease";
 import { valueOr } from "../../read/observed";
@@ -108,14 +117,18 @@ export const accessChecks: readonly Check[] = [
           const absent = files.filter((file) => file.state !== "file");
           if (absent.length === 0 && refused !== undefined)
             return fail(refused.why, expected, refused.remedy);
-          return failIfAny(
-            [
-              ...absent.map((file) => `${file.path}: ${PATH_PROBLEMS[file.state]}`),
-              ...(refused === undefined ? [] : [refused.why]),
-            ],
-            amount(files.length, "file"),
-            expected,
-          );
+          const problems = [
+            ...absent.map((file) => `${file.path}: ${PATH_PROBLEMS[file.state]}`),
+            ...(refused === undefined ? [] : [refused.why]),
+          ];
+          // If some of the files are there, the checkout's folder is the right one.
+          if (absent.length > 0 && absent.length < files.length)
+            return fail(
+              shortList(problems),
+              expected,
+              "Commit a regular file at that path, or pull the commit that adds it. If the path is wrong, correct it in the config key git, where it is relative to the checkout.",
+            );
+          return failIfAny(problems, amount(files.length, "file"), expected);
         },
       ),
     remedy: [

@@ -91,6 +91,16 @@ describe("gate checks of the Git checkout (F69)", () => {
     });
   }
 
+  it("git-checkout doubts the checkout's folder only if none of the files is in it", async () => {
+    const key = { replicaFloor: "floor.yaml" };
+    const { judgement } = await outcome("git-checkout", key);
+    assert.equal(judgement.found, "floor.yaml: missing");
+    assert.match(JSON.stringify(judgement.remedy), /pull the commit that adds it/);
+    git("rm", "-q", "release.yaml");
+    const row = await outcome("git-checkout", key);
+    assert.match(JSON.stringify(row.judgement.remedy ?? row.check.remedy), /git\.checkout/);
+  });
+
   it("git-checkout asks for a kustomization that can list a policy file which is not there", async () => {
     const key = { networkPolicy: "k8s/raft.yaml" };
     const row = await outcome("git-checkout", key);
