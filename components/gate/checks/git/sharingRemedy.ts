@@ -90,10 +90,13 @@ function listInApplication({ application }: SharingView): string {
 }
 
 /** Kustomize takes a whole copy of an object as a patch, whose lists replace those of the original. */
+const COPY_OVERRIDES =
+  "The copy overrides the original in this cluster, so make any later change in both files.";
+
 const copyAsPatch: OwnPlace = ({ key, file, ownOverlay }) => {
   if (ownOverlay === undefined)
     return [
-      `Copy ${clean(file)} into an overlay that only this cluster reads, list the copy under patches there, and merge that.`,
+      `Copy ${clean(file)} into an overlay that only this cluster reads, list the copy under patches there, and merge that. ${COPY_OVERRIDES}`,
       ...askToSet(`git.${key}`, "the path of the copy"),
     ];
   const name = `openbao-raft-${posix.basename(file)}`;
@@ -101,7 +104,7 @@ const copyAsPatch: OwnPlace = ({ key, file, ownOverlay }) => {
   return [
     `Copy ${clean(file)} to ${clean(copy)}, and add this entry to the list patches in ${clean(ownOverlay)}:`,
     snippetOf(stringify([{ path: clean(name) }])),
-    "Merge that, and name the copy:",
+    `${COPY_OVERRIDES} Merge the copy, pull it into your checkout, and name it:`,
     setConfig({ [`git.${key}`]: copy }),
   ];
 };

@@ -152,6 +152,7 @@ describe("the check shared-files (F121)", () => {
     );
     assert.match(shared.remedy, /git\.networkPolicy apps\/staging\/openbao-raft-network-policy\.yaml/);
     assert.match(shared.remedy, /git\.replicaFloor apps\/staging\/openbao-raft-floor\.yaml/);
+    assert.match(shared.remedy, /The copy overrides the original in this cluster/);
     assert.match(shared.remedy, /config rm .*git\.variables/);
   });
 
