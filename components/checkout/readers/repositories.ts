@@ -81,7 +81,9 @@ export class Repositories {
     if (key === this.ownSource || verdicts.includes(true)) isOwn = true;
     else if (key === "GitRepository/flux-system") isOwn ??= true;
     const isGit = key.startsWith("GitRepository/");
-    return this.locator(isOwn, (path) => (isGit ? this.inGit(path) : this.inArtifact(path, file)));
+    return this.locator(isOwn, (path) =>
+      isGit ? this.inGit(path) : this.inArtifact(path, textAt(reference, "name"), file),
+    );
   }
 
   private locator(isOwn: boolean | undefined, find: Locate): Locate {
@@ -98,14 +100,17 @@ export class Repositories {
     return !exists(path) && exists(inCheckout) ? inCheckout : path;
   }
 
-  /** An artifact is built from an unknown folder. The likeliest contains the manifest, and is near the top. */
-  private inArtifact(path: string, file: string): string | undefined {
+  /** An artifact is built from an unknown folder. The likeliest has its name or the manifest, and is near the top. */
+  private inArtifact(path: string, name: string | undefined, file: string): string | undefined {
     if (path === "") return undefined;
     const tops = (this.foldersByName.get(posix.basename(path)) ?? [])
       .filter((folder) => `/${folder}`.endsWith(`/${path}`))
       .map((folder) => folder.slice(0, -path.length).replace(/\/$/, ""))
       .sort((one, other) => one.length - other.length);
-    const likeliest = tops.find((top) => isInside(file || this.tree.prefix, top)) ?? tops[0];
+    const likeliest =
+      tops.find((top) => posix.basename(top) === name) ??
+      tops.find((top) => isInside(file || this.tree.prefix, top)) ??
+      tops[0];
     return joinPath(likeliest ?? "", path);
   }
 }

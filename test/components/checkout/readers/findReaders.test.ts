@@ -448,6 +448,25 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
+  it("follow the path of a generated artifact into the folder with the artifact's name", async () => {
+    const from = (name: string, path: string): object =>
+      flux(name, path, { sourceRef: { kind: "ExternalArtifact", name } });
+    const cluster = (name: string): Files => ({
+      ...kustomize(`apps/${name}`, []),
+      ...kustomize(`infrastructure/${name}`, ["../../apps/base"]),
+      ...bootstrapped(name, from("infrastructure", `./${name}`)),
+    });
+    const here = live(from("infrastructure", "./staging"), rootOf("staging"));
+    const found = await readersOf(FILE, { ...BASE, ...cluster("staging"), ...cluster("prod") }, here);
+    assert.deepEqual(
+      [found.others, found.ownOverlays],
+      [
+        ["Kustomization infrastructure (clusters/prod/apps.yaml) with the overlay infrastructure/prod"],
+        ["infrastructure/staging/kustomization.yaml"],
+      ],
+    );
+  });
+
   it("include another cluster's HelmRelease with the same values file", async () => {
     const chart = {
       spec: {
