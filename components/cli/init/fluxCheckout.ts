@@ -1,7 +1,7 @@
 // Derives the config key `git` for a HelmRelease that a Flux Kustomization applies. It changes nothing in the clone.
 import { committedTexts } from "../../checkout/changeSet";
 import { findReaders } from "../../checkout/readers/findReaders";
-import { readReleaseDocument } from "../../checkout/releaseDocument";
+import { readReleaseDocument, type DescribedRelease } from "../../checkout/releaseDocument";
 import type { LiveInstallation } from "../../release/liveInstallation";
 import { at } from "../../cluster/fields";
 import { helmReleaseOf } from "../../release/release";
@@ -20,13 +20,16 @@ export async function findHelmReleaseFile(checkout: string, here: LiveInstallati
     await filesContaining(checkout, "helm.toolkit.fluxcd.io/", name),
   );
   const candidates = [...texts]
-    .filter(([file, text]) => definesRelease(file, text, here))
+    .filter(([file, text]) => definesRelease(file, text, { ...here, patch: file }))
     .map(([file]) => file);
   const readers = await findReaders(checkout, "HEAD", candidates, here);
   const patches = readers.flatMap(({ ownPatches }) => ownPatches);
-  const [only, another] = readers
+  const possible = readers
     .filter(({ file, isReadHere }) => isReadHere !== false && !patches.includes(file))
     .map(({ file }) => file);
+  // Without a patch, only the live name and namespace match. With one, an overlay may have changed them.
+  const exact = possible.filter((file) => definesRelease(file, texts.get(file) ?? "", here));
+  const [only, another] = exact.length > 0 ? exact : possible;
   if (only === undefined)
     throw new Error(`its current commit has no file from which this cluster gets HelmRelease ${name}`);
   if (another !== undefined)
@@ -37,9 +40,9 @@ export async function findHelmReleaseFile(checkout: string, here: LiveInstallati
 }
 
 /** A patch of the HelmRelease has the same kind and name, but as a rule it does not name the chart. */
-function definesRelease(file: string, text: string, here: LiveInstallation): boolean {
+function definesRelease(file: string, text: string, release: DescribedRelease): boolean {
   try {
-    const { object } = readReleaseDocument(text, file, { ...here, patch: file });
+    const { object } = readReleaseDocument(text, file, release);
     return (at(object, "spec", "chart", "spec", "chart") ?? at(object, "spec", "chartRef")) !== undefined;
   } catch (error) {
     if (error instanceof LandRefusal) return false;

@@ -180,6 +180,15 @@ describe("the config key git that init proposes for Flux (F121)", () => {
     assert.deepEqual((await propose(own)).files, ["apps/staging/bao.yaml", undefined]);
   });
 
+  it("names this HelmRelease, and not one with the same name in another namespace", async () => {
+    const copy = readFileSync(join(overlayRepository().checkout, BASE), "utf8");
+    const second = {
+      "apps/staging/kustomization.yaml": "resources: [../base, second.yaml]\n",
+      "apps/staging/second.yaml": copy.replace("namespace: openbao", "namespace: second"),
+    };
+    assert.equal((await propose(second)).files?.[0], BASE);
+  });
+
   it("is left out if the clone does not have the HelmRelease", async () => {
     const { files, screen } = await propose({ [BASE]: undefined });
     assert.equal(files, undefined);
