@@ -1,7 +1,6 @@
 // An applier is an object that makes a controller read this repository: a Flux Kustomization, a HelmRelease, or
 // an Argo CD Application. This file finds out what each one reads, and where it installs the result.
 import { at, labelsAt, nameOf, textAt } from "../../cluster/fields";
-import { applicationSetOf } from "../../release/argocd/argoApplications";
 import type { CommitTree } from "./commitTree";
 import { affixesOf, itemsAt } from "./kustomizations";
 import { hasPlaceholder, joinPath } from "./paths";
@@ -157,12 +156,15 @@ export function applicationOf(context: Context, object: unknown, file?: string, 
   }
   const destination =
     text(object, "spec", "destination", "server") || text(object, "spec", "destination", "name");
+  const set = itemsAt(object, "metadata", "ownerReferences").find(
+    (one) => at(one, "kind") === "ApplicationSet",
+  );
   return {
     kind: "Application",
     name,
     objectNamespace: text(object, "metadata", "namespace"),
     file,
-    set: applicationSetOf(object),
+    set: textAt(set, "name"),
     destination: IN_CLUSTER.test(destination) ? "" : destination,
     namespace,
     defaultNamespace: text(object, "spec", "destination", "namespace"),
