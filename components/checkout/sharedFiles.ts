@@ -40,6 +40,8 @@ export interface FileSharing {
   readonly overlay?: { readonly kustomization: string; readonly patch: string };
   /** The kustomization that would list `git.patch`, if this cluster would not get the patch from there. */
   readonly strayListing?: string;
+  /** The file `git.values`, if the object that applies this release does not read it. */
+  readonly unreadValues?: string;
 }
 
 /**
@@ -88,6 +90,7 @@ export async function findSharedFiles(git: CommittedPaths, here: LiveInstallatio
     shared,
     ...(overlay && { overlay }),
     ...(listing !== undefined && (isUnread || isBesideOverlay) && { strayListing: listing.kustomization }),
+    ...(readersOf(git.values)?.isReadHere === false && { unreadValues: git.values }),
   };
 }
 

@@ -11,7 +11,7 @@ import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import type { SharingView } from "../../read/readSharing";
 import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check";
-import { SHARED_FILES_CHECK, sharingRemedy } from "./sharingRemedy";
+import { listInApplication, SHARED_FILES_CHECK, sharingRemedy } from "./sharingRemedy";
 
 const BEFORE_THE_MERGE =
   "Your branch has these commits already. Merge it only if each of those readers is disposable or has been migrated.";
@@ -55,13 +55,15 @@ export const sharingChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["F69"],
-      loss: "Flux would not apply the patch to this cluster's HelmRelease, so the old values would come back after stage land",
+      loss: "the values that stage land commits would not reach this server, so Flux or Argo CD would keep asking for the old ones",
     },
     severity: "block",
     waivable: true,
-    examines: "the kustomization that lists git.patch, or that is going to",
+    examines:
+      "the kustomization that lists git.patch or is going to, or the values files of the Argo CD Application",
     judge(state, config) {
       const due = dueCommits(state, config);
+      if (due !== undefined && config.git?.values !== undefined) return judgeValuesFile(state);
       if (config.git?.patch === undefined || config.git.helmRelease === undefined || due === undefined)
         return notApplicable("no Kustomize patch is committed");
       const expected = "a patch in the overlay through which this cluster reads the HelmRelease";
@@ -85,6 +87,21 @@ export const sharingChecks: readonly Check[] = [
     ],
   },
 ];
+
+/** It only warns, because stage land resumes Argo CD only after Argo CD itself has found the values in Git. */
+function judgeValuesFile(state: ClusterState): Judgement {
+  const view = valueOr(state.sharing, undefined);
+  if (view?.application === undefined)
+    return notApplicable("no Argo CD Application is known to read the file");
+  // The check shared-files reports another server's file, which this Application must not be told to read.
+  if (view.shared.some(hasValues)) return notApplicable("the file has other readers");
+  const expected = "a values file that the server's Application reads";
+  if (view.unreadValues === undefined)
+    return pass("nothing shows that Argo CD would miss the file", expected);
+  const found = `Application ${view.application} does not read ${view.unreadValues}, which git.values names`;
+  const remedy = `If that file is not meant for this server, correct git.values. Otherwise the Application has to read it. ${listInApplication(view)}`;
+  return { ...fail(found, expected, remedy), isOnlyWarning: true };
+}
 
 type CommittingStage = "land" | "harden";
 

@@ -84,7 +84,7 @@ const ownValuesFile: OwnPlace = (_, { view, config }) => {
 };
 
 /** Says how to make this server's Application, and no other, read a values file. */
-function listInApplication({ application }: SharingView): string {
+export function listInApplication({ application }: SharingView): string {
   const own = application === undefined ? "this server's Application" : `Application ${clean(application)}`;
   return `Add it as the last entry of helm.valueFiles, only in ${own}. Such an entry is relative to the chart's folder, unless it begins with the $ref of another source. If an ApplicationSet generates the Application, put a parameter such as the cluster's name into the entry, and set helm.ignoreMissingValueFiles. Merge that, pull it into your checkout, and let Argo CD apply it.`;
 }

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { stringify } from "yaml";
 import { parseConfig } from "../../../../components/config/readConfig";
 import { sharingChecks } from "../../../../components/gate/checks/git/sharingChecks";
+import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../support/fixtures/argocdFixture";
 import {
   configOf,
@@ -244,6 +245,34 @@ describe("the check shared-files (F121)", () => {
 });
 
 describe("the check patch-applied (F69)", () => {
+  const other = stringify({
+    apiVersion: "argoproj.io/v1alpha1",
+    kind: "Application",
+    metadata: { name: "other" },
+    spec: {
+      source: { path: "openbao", helm: { valueFiles: ["../staging.yaml"] } },
+      destination: { name: "other" },
+    },
+  });
+  for (const [title, valueFiles, manifest, outcome] of [
+    ["warns if the Application does not list git.values", [], undefined, "WARN"],
+    ["passes if the Application lists git.values", ["../staging.yaml"], undefined, "PASS"],
+    ["does not advise the Application to read another cluster's values file", [], other, "NONE"],
+  ] as const) {
+    it(title, async () => {
+      const fixture = argocdSource().patch(APPLICATION, { spec: { source: { helm: { valueFiles } } } });
+      const files = {
+        "openbao/Chart.yaml": "name: a\n",
+        "openbao/values.yaml": "{}\n",
+        "staging.yaml": "{}\n",
+        "other.yaml": manifest,
+      };
+      const git = { helmRelease: undefined, values: "staging.yaml" };
+      const { patch } = await judge({ fixture, files, git, config: { delivery: "argocd" } });
+      assert.equal(patch.outcome, outcome, patch.found);
+    });
+  }
+
   it("refuses a patch in the other cluster's overlay, even if shared files are waived", async () => {
     const { patch } = await judge({
       git: { patch: "apps/production/raft.yaml" },
