@@ -83,6 +83,8 @@ export interface ValuesOverride {
   readonly values: Record<string, unknown>;
   /** The paths below which the chart may expect them, the likeliest first. An empty path is the top level. */
   readonly valuePaths: readonly (readonly string[])[];
+  /** The chart's values files in Git. Present only if there are several paths, between which they decide. */
+  readonly valuesFiles?: readonly string[];
   /** The name of the Argo CD Application. */
   readonly application: string;
   /** The path of the chart's source in the Application's manifest. */

@@ -7,6 +7,7 @@ import { foreignChanges } from "../../checkout/landing";
 import { refuseHidden } from "../../checkout/leftovers";
 import { filesToChange } from "../../checkout/changeSet";
 import { landPlan, type LandPlan } from "../../checkout/landPlan";
+import { withLikeliestPlace } from "../../checkout/valuesPlace";
 import { LandRefusal } from "../../run/landRefusal";
 import { kustomizationOf } from "../../checkout/networkPolicyEdit";
 import type { RaftPolicyObject } from "../../cluster/raftPolicyObjects";
@@ -90,9 +91,10 @@ export async function readCheckout(
   if (status === undefined) return { folder: "not-a-repository", ...none, files };
   const [head = "", ...lines] = status.split("\0").filter((line) => line !== "");
   const all = lines.map((line) => line.slice(3));
+  const override = await withLikeliestPlace(real, live.override);
   const plan = landPlan(
     { ...git, checkout: real },
-    { ...about, liveValues: live.values, referred: live.referred, override: live.override },
+    { ...about, liveValues: live.values, referred: live.referred, override },
     policies,
   );
   // If the uncommitted changes cannot be analysed, all of them count as the user's, and none as left behind

@@ -9,21 +9,35 @@ import { inlineValues, pinSources } from "./syncOperation";
 export function valuesSource(found: ServerApplication): ValuesSource {
   const { sources, isList, chartSource, valuePaths } = pinSources(found);
   const sourcePath = isList ? ["spec", "sources", chartSource] : ["spec", "source"];
+  const inGit = valuesFiles(sources[chartSource], sources);
+  const place = {
+    valuePaths,
+    ...(valuePaths.length > 1 && { valuesFiles: inGit.map(({ path }) => path) }),
+    application: nameOf(found.application),
+    sourcePath,
+  };
   return {
     application: found.application,
-    overrideFor: (values) => ({ values, valuePaths, application: nameOf(found.application), sourcePath }),
+    overrideFor: (values) => ({ values, ...place }),
     inlineValues: () => inlineValues(sources[chartSource]),
-    files: () => valuesFiles(sources[chartSource], sources),
+    files() {
+      if (textsAt(sources[chartSource], "helm", "valueFiles").some(isUrl))
+        throw new Error(
+          "the Application reads a values file from a URL, which could override the committed values",
+        );
+      return [...inGit];
+    },
   };
+}
+
+function isUrl(valuesFile: string): boolean {
+  return valuesFile.includes("://");
 }
 
 function valuesFiles(chart: unknown, sources: readonly unknown[]): ReturnType<ValuesSource["files"]> {
   const mayBeMissing = at(chart, "helm", "ignoreMissingValueFiles") === true;
   return ["values.yaml", ...textsAt(chart, "helm", "valueFiles")].flatMap((name, index) => {
-    if (name.includes("://"))
-      throw new Error(
-        "the Application reads a values file from a URL, which could override the committed values",
-      );
+    if (isUrl(name)) return [];
     const [, ref, path = name] = /^\$([^/]+)(\/.*)$/.exec(name) ?? [];
     const source = ref === undefined ? chart : sources.find((one) => textAt(one, "ref") === ref);
     if (chartName(source) !== undefined) return [];

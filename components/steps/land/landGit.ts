@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { normalize, resolve } from "node:path";
 import { mutating } from "../../cluster/failpoint";
 import type { JournalEntry } from "../../cluster/journal";
+import { withLikeliestPlace } from "../../checkout/valuesPlace";
 import { deliveryOf } from "../../release/deliveryOf";
 import { readRelease } from "../../release/releaseReader";
 import { SOPS_KEY_SUBJECT } from "../../checkout/sopsKeyFile";
@@ -178,7 +179,10 @@ async function buildLandPlan(
   }
   const entries = await ctx.journal.entries();
   const release = await readRelease(ctx.kube, input);
-  const override = await deliveryOf(input).override?.read(ctx.kube, input);
+  const override = await withLikeliestPlace(
+    git.checkout,
+    await deliveryOf(input).override?.read(ctx.kube, input),
+  );
   const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
   const plan = landPlan(git, { ...input, serviceValues: addedServiceValues(entries), ...values }, policies);
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };
