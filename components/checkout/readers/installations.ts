@@ -5,8 +5,8 @@ import type { Graph, Node } from "./graph";
 import { addTo, areSiblingEnvironments, isAside, reachable } from "./paths";
 import { nodesOf, routesTo, type Route } from "./routes";
 
-/** Matches a file with a release or the chart's values, and an empty or new file, which may get them. */
-const RELEASE_FILE = /kind: *["']?(HelmRelease|Application)\b|\bserver["']?:|^\s*$/;
+/** Matches a file with a release or the chart's values, and a file without values, which may get them. */
+const RELEASE_FILE = /kind: *["']?(HelmRelease|Application)\b|\bserver["']?:|^(\s|\{\}|---|#[^\n]*(\n|$))*$/;
 const NAME_LINES = /^[ \t]*(name|namespace|targetNamespace|releaseName):.*\$\{.*$/gm;
 
 /** A route to the file in one cluster. */

@@ -561,6 +561,14 @@ describe("the readers of a file, through Argo CD", () => {
     assert.deepEqual([others, isReadHere], [["Application openbao-prod (in this cluster)"], false]);
   });
 
+  it("show that a values file without values is only that of another release in this cluster", async () => {
+    const prod = application("openbao-prod", chartWith(["prod.yaml"]), { namespace: "prod" });
+    for (const text of ["", "{}\n", "---\n# Only for production\n{}\n"]) {
+      const { others } = await readersOf("prod.yaml", { "prod.yaml": text }, live(own, prod));
+      assert.deepEqual(others, ["Application openbao-prod (in this cluster)"], text);
+    }
+  });
+
   it("leave out the parents of an app of apps, and other charts with the same global values", async () => {
     const root = application("root", { path: ".", directory: { recurse: true } }, { namespace: "argocd" });
     const shop = application("shop", chartWith([values], "shop"), { namespace: "shop" });
