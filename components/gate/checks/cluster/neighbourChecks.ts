@@ -7,7 +7,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { clean } from "../../../text/text";
 import { describeNeighbours, describeOtherMigration, neighboursPage } from "../../derived/neighbours";
-import { migrationHasBegun } from "../../derived/progress";
+import { isPastOldServer, migrationHasBegun } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check";
@@ -25,9 +25,10 @@ export const neighbourChecks: readonly Check[] = [
     },
     severity: "warn",
     waivable: true,
-    examines: "the storage type of the namespace's other OpenBao releases, until the cutover begins",
+    examines:
+      "the storage type of the namespace's other OpenBao releases, until the cutover stops the server",
     judge: (state) => {
-      if (migrationHasBegun(state)) return notApplicable("the cutover has begun");
+      if (isPastOldServer(state)) return notApplicable("the cutover has stopped the old server");
       const expected = "no other release on file storage in the namespace";
       const found = describeNeighbours(valueOr(state.neighbours, []));
       return found === undefined ? pass("no other release was found", expected) : fail(found, expected);

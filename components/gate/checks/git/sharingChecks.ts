@@ -60,7 +60,7 @@ export const sharingChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     examines:
-      "the kustomization that lists git.patch or is going to, or the values files of the Argo CD Application",
+      "the kustomization that lists git.patch or is going to, or the values files of the Argo CD Application, about which it only warns",
     judge(state, config) {
       const due = dueCommits(state, config);
       if (due !== undefined && config.git?.values !== undefined) return judgeValuesFile(state);
