@@ -96,6 +96,10 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
   if (override !== undefined) return commitOfFile(file, subject, (text) => edit(text, file, override));
   return {
     subject,
+    ...(plan.plainValues === true &&
+      plan.patch !== undefined && {
+        note: "every Helm upgrade of this cluster must pass this file after the shared one",
+      }),
     files: releaseFilePaths(plan),
     change: (texts) => {
       const options = {

@@ -138,7 +138,7 @@ describe("a landing through git.patch (F121)", () => {
       plainValues: true,
       patch: "staging.yaml",
     });
-    await land(plan);
+    assert.match((await land(plan)).themes.join(), /must pass this file after the shared one/);
     const { values } = await land({ ...plan, harden: HARDEN });
     assert.deepEqual(changed(), ["staging.yaml"]);
     assert.equal(at(values, "server", "ha", "replicas"), 3);
