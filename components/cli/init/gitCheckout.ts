@@ -62,10 +62,22 @@ export async function deriveGitConfig(
   const file = argoCd
     ? await findArgoCdFile(argoCd, checkout)
     : { helmRelease: await findHelmReleaseFile(checkout, here) };
-  const answer = { checkout, ...file };
+  const answer = { checkout, ...file, ...(await unusedBranch(checkout)) };
   if (!configSchema.shape.git.safeParse(answer).success)
     throw new Error(`the config key git does not accept the path ${checkout}/${valuesFileOf(answer)}`);
   return answer;
+}
+
+/** Returns another name if the default branch exists, because it then has the commits of another cluster's migration. */
+async function unusedBranch(checkout: string): Promise<Pick<GitAnswer, "branch">> {
+  const { branch: usual } = configSchema.shape.git.unwrap().parse({ checkout: "." });
+  const refs = (
+    await git(checkout, "for-each-ref", "--format=%(refname)", "refs/heads", "refs/remotes")
+  ).split("\n");
+  let branch = usual;
+  for (let number = 2; refs.some((ref) => ref.endsWith(`/${branch}`)); number++)
+    branch = `${usual}-${number}`;
+  return branch === usual ? {} : { branch };
 }
 
 /** Adds a patch in this cluster's overlay if other clusters read the file, and says where the values will go. */

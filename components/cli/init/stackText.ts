@@ -36,6 +36,7 @@ export interface KeyFileAnswer {
 /** The config key `git`, with one of `helmRelease`, `values` and `application`. */
 export interface GitAnswer {
   readonly checkout: string;
+  readonly branch?: string;
   readonly helmRelease?: string;
   readonly patch?: string;
   readonly values?: string;

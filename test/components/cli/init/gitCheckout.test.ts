@@ -116,6 +116,15 @@ describe("the config key git that init derives for Argo CD", () => {
   });
 });
 
+describe("the branch that init proposes", () => {
+  it("has a new name if an earlier migration has left its branch in the clone or on the remote", async () => {
+    const checkout = cloneWith();
+    gitIn(checkout)("branch", "openbao-raft");
+    gitIn(checkout)("update-ref", "refs/remotes/origin/openbao-raft-2", "HEAD");
+    assert.equal((await deriveGitConfig(argoCdSource(ONE_FILE), checkout, ".")).branch, "openbao-raft-3");
+  });
+});
+
 describe("the question for the clone", () => {
   async function answering(...typed: string[]) {
     const screen: string[] = [];
