@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";
 import { at } from "../../../components/cluster/fields";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
-import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
+import { kubeconfigPath, up } from "../../../rehearsal/cluster/cluster";
 import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../../rehearsal/standins/helmController/start";
@@ -65,6 +65,7 @@ export function stagingThenProduction(): void {
 
   before(async () => {
     await ensureTools(console.log, clientBinaries);
+    await up(console.log);
     mkdirSync(runDir, { recursive: true, mode: 0o700 });
     process.env["KUBECONFIG"] = kubeconfigPath();
     kube = kubeClient(loadKubeConfig());
