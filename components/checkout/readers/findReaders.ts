@@ -133,8 +133,9 @@ function phrasesOf({ graph, clusters }: Search, { own, others }: Installations):
     const where = manifests.length === 1 ? shown(manifests[0]!.path) : "in this cluster";
     if (applier.isMany)
       return `the other Applications of ApplicationSet ${clean(applier.set ?? "")} (${where})`;
-    const name =
-      applier.name === "" ? `an unnamed ${applier.kind}` : `${applier.kind} ${clean(applier.name)}`;
+    const isNamesake = manifests.length !== 1 && applier.name === graph.owner?.applier.name;
+    const fullName = isNamesake ? `${applier.objectNamespace}/${applier.name}` : applier.name;
+    const name = applier.name === "" ? `an unnamed ${applier.kind}` : `${applier.kind} ${clean(fullName)}`;
     return `${name} (${where})`;
   };
   const phraseOf = ({ route, cluster, namespace }: Reading): string => {

@@ -355,6 +355,18 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([], BASE, live(own, flux("parent", "./")));
   });
 
+  it("are named with their namespace if a live one has the name of this release's Kustomization", async () => {
+    const namesake = {
+      ...flux("apps", "apps/base", { targetNamespace: "second" }),
+      metadata: { name: "apps", namespace: "second" },
+    };
+    await assertOthers(
+      ["Kustomization second/apps (in this cluster)"],
+      BASE,
+      live(flux("apps", "apps/base"), namesake),
+    );
+  });
+
   it("include a live Kustomization whose variables give the release another namespace", async () => {
     const into = (name: string): object => flux(name, "apps", { postBuild: { substitute: { NS: name } } });
     const files = { [FILE]: "kind: HelmRelease\nmetadata:\n  namespace: ${NS}\n" };
