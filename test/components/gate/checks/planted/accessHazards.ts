@@ -4,7 +4,7 @@ import type { PlantedHazard } from "./plantedHazard";
 export const accessHazards: readonly PlantedHazard[] = [
   {
     check: "no-other-run",
-    title: "another run (F9)",
+    title: "another run that holds the Lease (F9)",
     plant: ({ kube }) =>
       kube.put(LEASE, {
         spec: {
@@ -17,7 +17,7 @@ export const accessHazards: readonly PlantedHazard[] = [
   },
   {
     check: "journal-readable",
-    title: "a journal that may not be read (F5)",
+    title: "a journal that the user may not read (F5)",
     plant: ({ kube }) => kube.fail("get", /openbao-raft-migration-journal$/, 403, "Forbidden"),
     found: /Forbidden/,
     beside: [
@@ -31,7 +31,7 @@ export const accessHazards: readonly PlantedHazard[] = [
   },
   {
     check: "rights",
-    title: "a verb that is missing (F59)",
+    title: "a missing permission to create Jobs (F59)",
     plant: ({ kube }) =>
       kube.answer("create", /selfsubjectaccessreviews$/, (_path, _query, body) => ({
         status: {
@@ -44,7 +44,7 @@ export const accessHazards: readonly PlantedHazard[] = [
   },
   {
     check: "rights",
-    title: "no right to read Helm's record, which lies in another namespace (F59)",
+    title: "a missing permission to read Helm's release record in another namespace (F59)",
     plant: (fixture) => {
       fixture.patch(RELEASE, { status: { storageNamespace: "helm-records" } });
       fixture.kube.answer("create", /selfsubjectaccessreviews$/, (_path, _query, body) => {

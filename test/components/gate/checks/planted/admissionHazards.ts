@@ -3,7 +3,7 @@ import { NS, raftFixture, type GateFixture } from "../../../../support/fixtures/
 import type { PlantedHazard } from "./plantedHazard";
 
 type Made = { metadata: { name?: string; generateName?: string; labels?: Record<string, string> } };
-/** The API server refuses what is named so, in its own words. */
+/** Makes the API server refuse the pods and Jobs whose name matches, with this message. */
 export function refuse(
   fixture: GateFixture,
   named: RegExp,
@@ -22,7 +22,7 @@ const RESTRICTED = 'pods "x" is forbidden: violates PodSecurity "restricted:late
 export const admissionHazards: readonly PlantedHazard[] = [
   {
     check: "probe-pods-admitted",
-    title: "Pod Security that refuses the probe pods (F59)",
+    title: "a Pod Security level that refuses the network probe pods (F59)",
     plant: (fixture) => refuse(fixture, /^openbao-raft-probe/, RESTRICTED),
     found:
       /^Pod openbao-raft-probe-0: HTTP 403 Forbidden pods "x" is forbidden: violates PodSecurity "restricted:latest": seccompProfile; the same applies to Pod openbao-raft-probe-client-0/,
@@ -30,23 +30,23 @@ export const admissionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "probe-pods-admitted",
-    title: "a quota with room for one probe pod, not for all at once (F59)",
+    title: "a quota with room for a single probe pod, but not for all of them at once (F59)",
     plant: ({ kube }) =>
       kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "6" }, used: { pods: "1" } } }),
     found: /^pods: pods, 5 left, 6 needed$/,
   },
   {
     check: "backup-jobs-admitted",
-    title: "a LimitRange that refuses the pod of a Job (F59)",
+    title: "a LimitRange that refuses the pod of the backup Job (F59)",
     plant: (fixture) =>
       refuse(fixture, /^openbao-raft-file-copy-$/, "minimum memory usage per Container is 64Mi"),
     found: /^Pod openbao-raft-file-copy-: HTTP 403 Forbidden minimum memory usage/,
-    // The cutover proves the key by the same Jobs once more.
+    // The cutover tests the key again, with the same Jobs.
     beside: ["cutover-jobs-admitted"],
   },
   {
     check: "cutover-jobs-admitted",
-    title: "a webhook that refuses the Job of the carry (F59)",
+    title: "a webhook that refuses the Job that copies the data to Raft (F59)",
     plant: (fixture) =>
       refuse(fixture, /^openbao-raft-carry$/, 'admission webhook "limits" denied the request', {
         status: 400,
@@ -56,7 +56,7 @@ export const admissionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "cutover-jobs-admitted",
-    title: "a webhook that takes no dry run (F59)",
+    title: "a webhook that does not support dry runs (F59)",
     plant: (fixture) =>
       refuse(fixture, /^openbao-raft-carry-$/, 'admission webhook "mesh" does not support dry run', {
         status: 400,
@@ -66,7 +66,7 @@ export const admissionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "followers-admitted",
-    title: "Pod Security that refuses a pod of the StatefulSet's template (F59)",
+    title: "a Pod Security level that refuses a follower's pod (F59)",
     plant: (fixture) => refuse(fixture, /^openbao-1$/, RESTRICTED),
     found: /^Pod openbao-1: .*violates PodSecurity/,
   },
@@ -96,7 +96,7 @@ export const admissionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "verify-jobs-admitted",
-    title: "a quota with room for one Job on an audit volume, not for all at once (F59)",
+    title: "a quota with too little room for the Jobs on all audit volumes at once (F59)",
     fixture: raftFixture,
     plant: ({ kube }) =>
       kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "3" } } }),

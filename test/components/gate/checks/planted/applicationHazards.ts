@@ -21,7 +21,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-parameters",
-    title: "a Helm parameter that keeps the server standalone (F107)",
+    title: "a Helm parameter in the Application that overrides server.ha.enabled (F107)",
     plant: ({ kube }) => {
       const parameters = ["openbao.server.ha.enabled", "openbao.server.image.tag"].map((name) => ({ name }));
       kube.patch(APPLICATION, { spec: { source: { helm: { parameters } } } });
@@ -31,7 +31,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-synced",
-    title: "a change of the StatefulSet that nobody has synced (F108)",
+    title: "a change of the StatefulSet that Argo CD has not synced (F108)",
     plant: ({ kube }) => {
       const set = { group: "apps", kind: "StatefulSet", namespace: "openbao", name: "openbao" };
       kube.patch(APPLICATION, { status: { resources: [{ ...set, status: "OutOfSync" }] } });
@@ -41,7 +41,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-windows",
-    title: "a deny window that also blocks manual syncs (F109)",
+    title: "an Argo CD deny window that also blocks manual syncs (F109)",
     plant: ({ kube }) => {
       const window = { kind: "deny", duration: "8h", applications: ["open*"] };
       const syncWindows = [
@@ -57,7 +57,7 @@ export const applicationHazards: readonly PlantedHazard[] = [
   {
     ...BY_ARGO_CD,
     check: "application-paused",
-    title: "automatic sync that is on again during the pause (F53)",
+    title: "that somebody has switched Argo CD's automatic sync on again during the pause (F53)",
     plant: ({ kube }) =>
       kube.put(pauseSecretPath("openbao"), {
         data: secretData(PIN_KEY, {

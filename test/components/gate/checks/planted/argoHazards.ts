@@ -6,7 +6,7 @@ const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
 export const argoHazards: readonly PlantedHazard[] = [
   {
     check: "argo-applications",
-    title: "an Argo CD Application that syncs the namespace (F53)",
+    title: "an Argo CD Application that automatically syncs OpenBao's namespace (F53)",
     plant: ({ kube }) =>
       kube.put(`${ARGO}/openbao`, {
         metadata: { namespace: "argocd" },
@@ -16,7 +16,8 @@ export const argoHazards: readonly PlantedHazard[] = [
   },
   {
     check: "argo-applications",
-    title: "one of an ApplicationSet that only its objects give away (I38)",
+    title:
+      "an ApplicationSet's Application that has another destination, but manages objects in OpenBao's namespace (I38)",
     plant: ({ kube }) =>
       kube.put(`${ARGO}/all`, {
         metadata: {
@@ -39,7 +40,7 @@ export const argoHazards: readonly PlantedHazard[] = [
         APPLICATION,
         application({ automated: {} }, { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] }),
       ),
-    // It warns that Argo CD keeps no Helm record to compare with.
+    // That check warns that Argo CD keeps no Helm record to compare with.
     beside: ["live-edits"],
     found: /ApplicationSet argocd\/platform would turn the automated sync of argocd\/openbao on again/,
   },

@@ -16,13 +16,13 @@ const team = (more: object) => ({ "LIST /v1/sys/namespaces": { key_info: { "team
 export const backupHazards: readonly PlantedHazard[] = [
   {
     check: "namespaces-open",
-    title: "a namespace of OpenBao that is locked (F23)",
+    title: "a locked OpenBao namespace (F23)",
     plant: ({ servers }) => (servers["openbao-0"]!.data = team({ locked: true })),
     found: /^namespace team\/ is locked$/,
   },
   {
     check: "namespace-seals",
-    title: "a namespace of OpenBao with a seal of its own (I11)",
+    title: "an OpenBao namespace with a seal of its own (I11)",
     plant: ({ servers }) =>
       (servers["openbao-0"]!.data = {
         ...team({}),
@@ -32,14 +32,15 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "trial-containers",
-    title: "a container for the trial that the server does not have (I11)",
+    title: "a name in trial.containers that is not a container of the server's pod (I11)",
     config: { trial: { containers: ["kms-proxy"] } },
     plant: () => undefined,
     found: /^no container "kms-proxy"$/,
   },
   {
     check: "snapshot-copy-acts",
-    title: "a database engine in the copy that the last snapshot is taken from (F23)",
+    title:
+      "a database secrets engine that would be active in the copy from which the final snapshot is taken (F23)",
     config: { carry: "restore", snapshot: { file: "/tmp/source.snap" } },
     fixture: soleRaftFixture,
     plant: ({ servers }) =>
@@ -51,7 +52,7 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "snapshot-jobs",
-    title: "a CronJob that takes snapshots of file storage (H2)",
+    title: "a CronJob that tries to take Raft snapshots of a server on file storage (H2)",
     plant: ({ kube }) =>
       kube.put(`${BATCH}/cronjobs/vault-snapshot`, {
         spec: { schedule: "30 3 * * *", suspend: true, jobTemplate: { spec: snapshotJob } },
@@ -61,7 +62,8 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "snapshot-jobs",
-    title: "a snapshot of file storage as a list of words (H2)",
+    title:
+      "a CronJob whose Raft snapshot command for a server on file storage is split between command and args (H2)",
     plant: ({ kube }) =>
       kube.put(`${BATCH}/cronjobs/snap`, {
         spec: {
@@ -76,27 +78,27 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "copy-fresh",
-    title: "a copy of last week (F30)",
+    title: "a backup copy of the file storage that is a week old (F30)",
     plant: (fixture) =>
       journalled(fixture, "file-copy", { entries: 5, bytes: 9 }, "2026-11-17T09:00:00.000Z"),
     found: /5 entries is 168 hours old/,
   },
   {
     check: "copy-fresh",
-    title: "a copy of nothing (F30)",
+    title: "a backup copy of the file storage that has no entries (F30)",
     plant: (fixture) => journalled(fixture, "file-copy", { entries: 0, bytes: 0 }),
     found: /0 entries, 0 bytes/,
   },
   {
     check: "expected-outage",
-    title: "a store whose copy keeps clients from writing for minutes (F23)",
+    title: "a store so large that copying it would cause an outage of several minutes (F23)",
     plant: ({ kube }) =>
       kube.put(JOURNAL, journalOf(["file-copy", "done", { entries: 1_000_000, bytes: 9 }])),
     found: /about 255 s on a local disk for 1000000 entries/,
   },
   {
     check: "velero-readable",
-    title: "Velero's backups that may not be listed (I25)",
+    title: "that the user may not list Velero's backups (I25)",
     plant: ({ kube }) => kube.fail("get", "/apis/velero.io/v1/backups", 403, "Forbidden"),
     found: /Forbidden/,
   },
@@ -109,7 +111,7 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "velero-backup",
-    title: "a backup without OpenBao's volume: the server was down (I25)",
+    title: "a backup that lacks OpenBao's data volume (I25)",
     plant: (fixture) =>
       addPodVolumeBackup(addBackup(fixture), {
         labels: { "velero.io/pvc-uid": undefined },
@@ -119,27 +121,27 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "velero-backup",
-    title: "a volume of the backup that failed (I25)",
+    title: "a backup in which the copy of the data volume has failed (I25)",
     beside: ["volume-users"],
     plant: (fixture) => addPodVolumeBackup(addBackup(fixture), { status: { phase: "Failed" } }),
     found: /in daily, the PodVolumeBackup of the claim data-openbao-0 is Failed/,
   },
   {
     check: "velero-backup",
-    title: "a backup of last week (F30)",
+    title: "a backup that is a week old (F30)",
     beside: ["volume-users"],
     plant: (fixture) => addFileBackup(fixture, { status: { completionTimestamp: "2026-11-17T09:00:00Z" } }),
     found: /daily is 168 hours old/,
   },
   {
     check: "velero-backup",
-    title: "backups of other namespaces only (F31)",
+    title: "that all backups are of other namespaces (F31)",
     plant: (fixture) => addBackup(fixture, { spec: { includedNamespaces: ["apps"] } }),
     found: /no Velero backup includes this namespace/,
   },
   {
     check: "velero-backup",
-    title: "volume snapshots that name no claim (I25)",
+    title: "a backup with fewer volume snapshots than the namespace has claims (I25)",
     plant: (fixture) =>
       addBackup(fixture, { status: { volumeSnapshotsAttempted: 1, volumeSnapshotsCompleted: 1 } }),
     found: /daily has 1 of 1 volume snapshot for 2 bound claims, so the claim data-openbao-0 may be missing/,

@@ -11,7 +11,7 @@ const unseen = (release: object) =>
 export const baseHazards: readonly PlantedHazard[] = [
   {
     check: "official-chart",
-    title: "OpenBao on HashiCorp's chart (F116)",
+    title: "an OpenBao that was installed with HashiCorp's Vault chart (F116)",
     plant: (fixture) => {
       const [server] = fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
       fixture.patch(STATEFUL_SET, {
@@ -23,7 +23,7 @@ export const baseHazards: readonly PlantedHazard[] = [
   },
   {
     check: "release-settled",
-    title: "another chart in a HelmRelease that somebody suspended (F54)",
+    title: "a suspended HelmRelease that specifies another chart version than the running one (F54)",
     plant: (fixture) =>
       fixture.patch(RELEASE, {
         spec: { suspend: true, chart: { spec: { version: "0.30.0" } } },
@@ -34,34 +34,34 @@ export const baseHazards: readonly PlantedHazard[] = [
   },
   {
     check: "api-reachable",
-    title: "no API server (F11)",
+    title: "that the API server does not answer (F11)",
     plant: ({ kube }) => kube.fail("*", /./, 0, "NoAnswer"),
     found: /NoAnswer/,
     beside: "all",
   },
   {
     check: "api-reachable",
-    title: "an answer that is no API server's (F11)",
+    title: "that the request for the API server's version is forbidden (F11)",
     plant: ({ kube }) => kube.fail("get", "/version", 403, "Forbidden"),
     found: /Forbidden/,
   },
   {
     check: "namespace-exists",
-    title: "another namespace",
+    title: "that the namespace does not exist",
     plant: ({ kube }) => kube.drop("/api/v1/namespaces/openbao"),
     found: /no namespace "openbao"/,
     beside: ["helm-release-exists", "key-secret-present", "rehearsal-evidence", "stateful-set-exists"],
   },
   {
     check: "helm-release-exists",
-    title: "no HelmRelease (I1)",
+    title: "that the HelmRelease does not exist (I1)",
     plant: ({ kube }) => kube.drop(RELEASE),
     found: /no such HelmRelease/,
     beside: ["delivery-fits", ...OF_THE_RELEASE],
   },
   {
     check: "stateful-set-exists",
-    title: "no StatefulSet",
+    title: "that the StatefulSet does not exist",
     plant: ({ kube }) => kube.drop(STATEFUL_SET),
     found: /no such StatefulSet/,
     beside: [
@@ -95,7 +95,7 @@ export const baseHazards: readonly PlantedHazard[] = [
   },
   {
     check: "release-settled",
-    title: "a HelmRelease that failed (F54)",
+    title: "a HelmRelease whose upgrade has failed (F54)",
     plant: (fixture) =>
       fixture.patch(RELEASE, {
         status: { conditions: [{ type: "Ready", status: "False", reason: "UpgradeFailed" }] },
@@ -104,7 +104,7 @@ export const baseHazards: readonly PlantedHazard[] = [
   },
   {
     check: "release-settled",
-    title: "a Helm upgrade that was killed (F54)",
+    title: "a Helm release that is stuck in pending-upgrade (F54)",
     config: { delivery: "helm" },
     fixture: helmFixture,
     plant: (fixture) =>
@@ -121,7 +121,7 @@ export const baseHazards: readonly PlantedHazard[] = [
   },
   {
     check: "clock-skew",
-    title: "a clock ten minutes off (F60)",
+    title: "that this machine's clock and the API server's are ten minutes apart (F60)",
     plant: ({ kube }) =>
       kube.answer("create", `${NS}/configmaps`, () => ({
         metadata: { creationTimestamp: "2026-11-24T09:10:00Z" },

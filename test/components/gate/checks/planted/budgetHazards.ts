@@ -3,14 +3,14 @@ import { openPolicy, RELEASE, type GateFixture } from "../../../../support/fixtu
 import type { PlantedHazard } from "./plantedHazard";
 
 const BUDGETS = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets";
-/** The values switch the chart's off. */
+/** Adds the user's own PodDisruptionBudget, and disables the chart's in the values. */
 function ownBudget(fixture: GateFixture, spec: object): void {
   fixture.patch(RELEASE, { spec: { values: { server: { ha: { disruptionBudget: { enabled: false } } } } } });
   fixture.kube.put(`${BUDGETS}/own`, {
     spec: { selector: { matchLabels: { component: "server" } }, ...spec },
   });
 }
-/** One node on Raft, with the chart's budget: it lets none go. */
+/** Returns one node on Raft, with the chart's PodDisruptionBudget, which allows no eviction. */
 function flippedFixture(): GateFixture {
   const fixture = openPolicy(soleRaftFixture());
   fixture.kube.put(`${BUDGETS}/openbao`, { spec: { maxUnavailable: 0, selector: { matchLabels: {} } } });
@@ -21,7 +21,7 @@ function flippedFixture(): GateFixture {
 export const budgetHazards: readonly PlantedHazard[] = [
   {
     check: "one-disruption-budget",
-    title: "two budgets (I37)",
+    title: "two PodDisruptionBudgets that select the servers (I37)",
     plant: ({ kube }) =>
       kube
         .put(`${BUDGETS}/openbao`, { spec: { selector: { matchLabels: { component: "server" } } } })
@@ -30,14 +30,14 @@ export const budgetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "one-disruption-budget",
-    title: "one budget that is not the chart's: the chart will make a second (I37)",
+    title: "a user's own PodDisruptionBudget, beside which the chart will create a second one (I37)",
     plant: ({ kube }) =>
       kube.put(`${BUDGETS}/mine`, { spec: { maxUnavailable: 1, selector: { matchLabels: {} } } }),
     found: /^mine$/,
   },
   {
     check: "one-disruption-budget",
-    title: "no budget after the move: the values switch the chart's off (I37)",
+    title: "values that disable the chart's PodDisruptionBudget while the user has no other (I37)",
     plant: (fixture) =>
       fixture.patch(RELEASE, {
         spec: { values: { server: { ha: { disruptionBudget: { enabled: false } } } } },
@@ -46,7 +46,7 @@ export const budgetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "one-disruption-budget",
-    title: "a moved store without a budget, which the flip has not made (I37)",
+    title: "that the chart's PodDisruptionBudget is missing after the switch to Raft (I37)",
     fixture: flippedFixture,
     plant: ({ kube }) => kube.drop(`${BUDGETS}/openbao`),
     found: /^none$/,
@@ -54,19 +54,19 @@ export const budgetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "disruption-budget-value",
-    title: "a budget of one's own that lets no server go (F58)",
+    title: "a user's own PodDisruptionBudget that allows no eviction (F58)",
     plant: (fixture) => ownBudget(fixture, { maxUnavailable: 0 }),
     found: /^0 may be unavailable$/,
   },
   {
     check: "disruption-budget-value",
-    title: "a budget of one's own that lets the majority go (F43)",
+    title: "a user's own PodDisruptionBudget that allows evicting the majority of the servers (F43)",
     plant: (fixture) => ownBudget(fixture, { minAvailable: 1 }),
     found: /^2 may be unavailable$/,
   },
   {
     check: "disruption-budget-value",
-    title: "values of a budget that lets no server go (I36)",
+    title: "values for the chart's PodDisruptionBudget that allow no eviction (I36)",
     plant: (fixture) =>
       fixture.patch(RELEASE, {
         spec: { values: { server: { ha: { disruptionBudget: { maxUnavailable: 0 } } } } },

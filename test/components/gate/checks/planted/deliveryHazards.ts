@@ -5,7 +5,7 @@ import type { PlantedHazard } from "./plantedHazard";
 export const deliveryHazards: readonly PlantedHazard[] = [
   {
     check: "delivery-fits",
-    title: "a Helm release where the config says Flux (I1)",
+    title: "a release that plain Helm installed, although the config says delivery flux (I1)",
     fixture: helmFixture,
     plant: () => undefined,
     found: /Helm itself installed the release \(revision 3, deployed\)/,
@@ -13,7 +13,7 @@ export const deliveryHazards: readonly PlantedHazard[] = [
   },
   {
     check: "delivery-fits",
-    title: "a HelmRelease of another name where the config says Helm (I38)",
+    title: "a server that a HelmRelease installed, although the config says delivery helm (I38)",
     config: { delivery: "helm" },
     fixture: helmFixture,
     plant: (fixture) =>
@@ -26,12 +26,12 @@ export const deliveryHazards: readonly PlantedHazard[] = [
         },
       }),
     found: /HelmRelease flux-system\/vault installs the server/,
-    // No Helm runs in a unit test.
+    // That check needs Helm, which does not run in a unit test.
     beside: ["helm-renders-same"],
   },
   {
     check: "delivery-fits",
-    title: "a HelmRelease of another name that applies the server, beside the one of the config (I1)",
+    title: "that another HelmRelease than the configured one installs the server (I1)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         metadata: {
@@ -45,7 +45,7 @@ export const deliveryHazards: readonly PlantedHazard[] = [
   },
   {
     check: "chart-around-openbao",
-    title: "values of a server below a dependency's name (I4)",
+    title: "server values that are nested under the name of a chart dependency (I4)",
     plant: (fixture) => {
       const { server } = fixture.kube.peek<{ spec: { values: { server: object } } }>(RELEASE)!.spec.values;
       fixture.patch(RELEASE, { spec: { values: { server: null, openbao: { server } } } });
@@ -55,7 +55,7 @@ export const deliveryHazards: readonly PlantedHazard[] = [
   },
   {
     check: "chart-around-openbao",
-    title: "a chart of one's own around the official one, with its values from elsewhere (I4)",
+    title: "an umbrella chart that contains the official chart as a dependency (I4)",
     plant: (fixture) => {
       const history = [{ chartName: "platform-bao", chartVersion: "1.2.0", status: "deployed" }];
       fixture.patch(RELEASE, { status: { history } });

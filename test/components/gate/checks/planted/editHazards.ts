@@ -10,7 +10,7 @@ const statefulSet =
 export const editHazards: readonly PlantedHazard[] = [
   {
     check: "live-edits",
-    title: "a Service that was patched to NodePort (F102)",
+    title: "a Service that somebody changed to NodePort outside of Helm (F102)",
     plant: ({ kube }) =>
       kube
         .put(revisionPath(3), releaseSecret({ revision: 3, manifest }))

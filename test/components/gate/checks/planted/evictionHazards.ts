@@ -6,7 +6,7 @@ const HPAS = "/apis/autoscaling/v2/namespaces/openbao/horizontalpodautoscalers";
 const SCALED = "/apis/keda.sh/v1alpha1/namespaces/openbao/scaledobjects";
 const NODE = "/api/v1/nodes/node-0";
 const target = { apiVersion: "apps/v1", kind: "StatefulSet", name: "openbao" };
-/** A VerticalPodAutoscaler of the StatefulSet, in `updateMode`. */
+/** Returns a VerticalPodAutoscaler for the StatefulSet. */
 export function vpa(updateMode?: string, targetRef: object = target): Record<string, unknown> {
   return { spec: { targetRef, ...(updateMode !== undefined && { updatePolicy: { updateMode } }) } };
 }
@@ -17,7 +17,7 @@ function annotated(fixture: GateFixture, annotations: Record<string, string>): G
 export const evictionHazards: readonly PlantedHazard[] = [
   ...["Auto", "Recreate", "InPlaceOrRecreate", undefined].map((mode) => ({
     check: "autoscalers",
-    title: `a VerticalPodAutoscaler with updateMode ${mode ?? "of its default"} (I41)`,
+    title: `a VerticalPodAutoscaler that may evict the servers, with updateMode ${mode ?? "unset"} (I41)`,
     plant: ({ kube }: GateFixture) => kube.put(`${VPAS}/bao`, vpa(mode)),
     found: new RegExp(
       `^VerticalPodAutoscaler bao \\(updateMode ${mode ?? "Auto"}: the autoscaler may evict the pods\\)$`,
@@ -25,32 +25,32 @@ export const evictionHazards: readonly PlantedHazard[] = [
   })),
   {
     check: "autoscalers",
-    title: "a HorizontalPodAutoscaler of the StatefulSet (F51)",
+    title: "a HorizontalPodAutoscaler that scales the StatefulSet (F51)",
     plant: ({ kube }) => kube.put(`${HPAS}/bao`, { spec: { scaleTargetRef: target, minReplicas: 2 } }),
     found: /^HorizontalPodAutoscaler bao \(the autoscaler sets the replica count\)$/,
   },
   {
     check: "autoscalers",
-    title: "a ScaledObject of the StatefulSet (F51)",
+    title: "a KEDA ScaledObject that scales the StatefulSet (F51)",
     plant: ({ kube }) => kube.put(`${SCALED}/bao`, { spec: { scaleTargetRef: target } }),
     found: /^ScaledObject bao/,
   },
   {
     check: "evictable-pods",
-    title: "an annotation for the descheduler (I41)",
+    title: "an annotation that lets the descheduler evict the servers (I41)",
     plant: (fixture) => annotated(fixture, { "descheduler.alpha.kubernetes.io/evict": "" }),
     found: /^annotation descheduler\.alpha\.kubernetes\.io\/evict$/,
     remedy: /Remove the annotation descheduler/,
   },
   {
     check: "evictable-pods",
-    title: "an annotation for the cluster autoscaler (I41)",
+    title: "an annotation that lets the cluster autoscaler evict the servers (I41)",
     plant: (fixture) => annotated(fixture, { "cluster-autoscaler.kubernetes.io/safe-to-evict": "true" }),
     found: /safe-to-evict$/,
   },
   {
     check: "evictable-pods",
-    title: "a server's node that is about to be removed (I41)",
+    title: "that the cluster autoscaler is about to remove a server's node (I41)",
     plant: (fixture) =>
       fixture.patch(NODE, {
         spec: { taints: [{ key: "DeletionCandidateOfClusterAutoscaler", effect: "PreferNoSchedule" }] },
@@ -60,13 +60,13 @@ export const evictionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "evictable-pods",
-    title: "a server's node of Karpenter (I41)",
+    title: "that Karpenter manages a server's node (I41)",
     plant: (fixture) => fixture.patch(NODE, { metadata: { labels: { "karpenter.sh/nodepool": "default" } } }),
     found: /^node node-0 is managed by Karpenter/,
   },
   {
     check: "restart-controller",
-    title: "Reloader on a StatefulSet with rolling updates (I4)",
+    title: "that Reloader watches a StatefulSet with rolling updates (I4)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         metadata: { annotations: { "reloader.stakater.com/auto": "true" } },

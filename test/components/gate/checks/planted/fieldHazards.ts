@@ -6,7 +6,7 @@ import { KubeError } from "../../../../../components/cluster/kubeTransport";
 export const fieldHazards: readonly PlantedHazard[] = [
   {
     check: "field-owners",
-    title: "a writer that nobody pauses (I1)",
+    title: "a field manager of the HelmRelease's values that the migration does not pause (I1)",
     plant: (fixture) => {
       const path = ["spec", "values", "server", "standalone", "enabled"];
       const managedFields = [managedBy("argocd-controller", "Apply", "2026-11-24T08:00:00Z", [path])];
@@ -16,7 +16,7 @@ export const fieldHazards: readonly PlantedHazard[] = [
   },
   {
     check: "resumed-by-git",
-    title: "a HelmRelease that Git un-suspends by itself (F69)",
+    title: "a HelmRelease for which Git sets spec.suspend: false, which would undo the pause (F69)",
     plant: (fixture) => {
       const fields = [
         managedBy("kustomize-controller", "Apply", "2026-11-24T08:00:00Z", [["spec", "suspend"]]),
@@ -27,7 +27,7 @@ export const fieldHazards: readonly PlantedHazard[] = [
   },
   {
     check: "pause-admitted",
-    title: "a policy that turns Flux's remediation on at every write (F54)",
+    title: "a mutating policy that turns Flux's remediation back on at every write of the HelmRelease (F54)",
     plant: ({ kube }) =>
       kube.answer("mergePatch", RELEASE, () => ({
         spec: { suspend: true, upgrade: { remediation: { retries: 3, remediateLastFailure: true } } },

@@ -12,13 +12,13 @@ function inTemplate({ kube }: GateFixture, annotations: Record<string, string>):
 export const fluxHazards: readonly PlantedHazard[] = [
   {
     check: "owners-known",
-    title: "an owner that is gone (I38)",
+    title: "that the Kustomization which owns the HelmRelease does not exist (I38)",
     plant: ({ kube }) => kube.drop(OWNER),
     found: /infra/,
   },
   {
     check: "owners-known",
-    title: "a ResourceSet above the Kustomization that is gone (I38)",
+    title: "that the ResourceSet which owns the Kustomization does not exist (I38)",
     plant: (fixture) => fixture.patch(OWNER, { metadata: { labels: SET_LABELS } }),
     found: /^ResourceSet flux-system\/platform does not exist/,
   },
@@ -30,14 +30,16 @@ export const fluxHazards: readonly PlantedHazard[] = [
   },
   {
     check: "resource-set-template",
-    title: "a checkout for a HelmRelease that is in a template (F110)",
+    title:
+      "that the config has a Git checkout, but the HelmRelease is in a ResourceSet's template that cannot be edited (F110)",
     plant: (fixture) => inTemplate(fixture, {}),
     config: { git: { checkout: "/no/such/checkout", helmRelease: "openbao.yaml" } },
     found: /which this program cannot edit/,
   },
   {
     check: "waiting-kustomizations",
-    title: "Kustomizations that apply no new commit while the release's is suspended (I38)",
+    title:
+      "dependent Kustomizations that will apply no new commit while OpenBao's Kustomization is suspended (I38)",
     plant: (fixture) => {
       const put = (name: string, source: string, ...dependsOn: string[]) =>
         fixture.kube.put(OWNER.replace(/infra$/, name), {
@@ -49,21 +51,21 @@ export const fluxHazards: readonly PlantedHazard[] = [
       put("infra", "platform");
       put("apps", "platform", "infra");
       put("shop", "shop", "apps");
-      // It goes by another source, whose newest revision the suspended one need not have.
+      // This one has another source, so it does not wait for the suspended Kustomization's revision.
       put("other", "other", "infra");
     },
     found: /^apps, shop$/,
   },
   {
     check: "flux-remediation",
-    title: "remediation by uninstall (I8)",
+    title: "a HelmRelease whose remediation strategy is uninstall (I8)",
     plant: (fixture) =>
       fixture.patch(RELEASE, { spec: { upgrade: { remediation: { retries: 3, strategy: "uninstall" } } } }),
     found: /strategy uninstall/,
   },
   {
     check: "values-preserved",
-    title: "values that stay after a rollback took them out (F54)",
+    title: "a HelmRelease with preserveValues, which would keep the values that a rollback removes (F54)",
     plant: (fixture) => fixture.patch(RELEASE, { spec: { upgrade: { preserveValues: true } } }),
     found: /preserveValues: true/,
   },

@@ -14,7 +14,7 @@ interface Review {
   };
 }
 
-/** The API server says what ServiceAccount openbao/tenant may do. */
+/** Makes the API server answer the access reviews for ServiceAccount openbao/tenant with `may`. */
 function tenant(fixture: GateFixture, may: (verb: string, resource: string) => boolean): GateFixture {
   fixture.kube.answer("create", REVIEWS, (_path, _query, body) => {
     const { user, resourceAttributes: asked } = (body as Review).spec;
@@ -30,7 +30,7 @@ const dependsOn = (fixture: GateFixture) =>
 export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   {
     check: "flux-needs",
-    title: "a dependency that is not ready (F54)",
+    title: "that a HelmRelease in dependsOn is not ready (F54)",
     plant: (fixture) => {
       dependsOn(fixture).kube.put(OTHER, {
         metadata: { generation: 2 },
@@ -41,7 +41,7 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "flux-needs",
-    title: "a dependency that is gone (F54)",
+    title: "that a HelmRelease in dependsOn is missing (F54)",
     plant: dependsOn,
     found: /^HelmRelease infra\/storage is missing$/,
   },
@@ -56,7 +56,7 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "flux-account",
-    title: "a tenant's account that may make no Roles (F59)",
+    title: "that the HelmRelease's ServiceAccount may not create Roles (F59)",
     plant: (fixture) => {
       fixture.patch(RELEASE, { spec: { serviceAccountName: "tenant" } });
       tenant(fixture, (verb, resource) => !resource.startsWith("role") && verb !== "escalate");
@@ -65,7 +65,7 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "flux-account",
-    title: "Flux's account for tenants, which may not grant what the chart's Role does (F59)",
+    title: "that Flux's default ServiceAccount lacks the permissions that the chart's Role grants (F59)",
     plant: (fixture) => {
       const args = ["--log-level=info", "--default-service-account=tenant"];
       fixture.kube.put(CONTROLLER, { spec: { template: { spec: { containers: [{ args }] } } } });
@@ -76,14 +76,14 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "values-from",
-    title: "values that lie in an object that is not there (I40)",
+    title: "a valuesFrom entry that names a missing ConfigMap (I40)",
     plant: (fixture) =>
       fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "ConfigMap", name: "extra" }] } }),
     found: /^not read: ConfigMap\/extra \(missing\)$/,
   },
   {
     check: "values-from",
-    title: "values that go on asking for the old storage (I40)",
+    title: "a ConfigMap in valuesFrom that still selects the standalone mode (I40)",
     plant: (fixture) => {
       fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "ConfigMap", name: "values-7b9f2" }] } });
       const values = "server:\n  standalone:\n    enabled: true\n";
@@ -94,7 +94,7 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "values-written-win",
-    title: "a replica count that Flux puts over spec.values (I35)",
+    title: "a replica count in valuesFrom whose targetPath overrides spec.values (I35)",
     plant: (fixture) => {
       const from = { kind: "Secret", name: "size", valuesKey: "count", targetPath: "server.ha.replicas" };
       fixture.patch(RELEASE, { spec: { valuesFrom: [from] } });
@@ -105,7 +105,7 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "chart-other-parts",
-    title: "another server in the same Helm release (I40)",
+    title: "another StatefulSet in the same Helm release (I40)",
     config: { helmRelease: { dependency: "bao" } },
     plant: (fixture) => {
       const { values } = fixture.kube.peek<{ spec: { values: object } }>(RELEASE)!.spec;

@@ -10,7 +10,7 @@ import type { PlantedHazard } from "./plantedHazard";
 
 const DATA = [{ name: "data", mountPath: "/openbao/data" }];
 
-/** Gives the server's container these fields, and the pod these besides. */
+/** Sets these fields on the server's container and on its pod. `beside` lists further containers. */
 export const withServer = (
   fixture: GateFixture,
   container: object,
@@ -65,7 +65,7 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "start-scripts",
-    title: "a postStart hook that initialises where its volume has no key file (I27)",
+    title: "a postStart hook that initialises the server if its volume has no key file (I27)",
     plant: (fixture) =>
       withHook(
         fixture,
@@ -76,7 +76,7 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "start-scripts",
-    title: "a sidecar whose mounted script initialises (I27)",
+    title: "a sidecar whose mounted script initialises the server (I27)",
     plant: (fixture) => {
       fixture.kube.put(`${NS}/configmaps/boot`, {
         data: { "boot.sh": `curl -d '{"secret_shares":1}' $ADDR/v1/sys/init` },
@@ -95,7 +95,7 @@ export const followerHazards: readonly PlantedHazard[] = [
   {
     check: "start-scripts",
     title:
-      "a sidecar that unseals the server with a file on the data volume, which it mounts elsewhere (I52)",
+      "a sidecar that unseals the server with a file on the data volume, which it mounts at another path (I52)",
     plant: (fixture) => {
       const volumeMounts = [{ name: "data", mountPath: "/d" }];
       withServer(
@@ -109,26 +109,26 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-addresses",
-    title: "a listener on loopback, behind a sidecar (I31)",
+    title: "a listener that listens only on loopback (I31)",
     plant: (fixture) => withListener(fixture, 'address = "127.0.0.1:8200"'),
     found: /^the server listens on 127\.0\.0\.1:8200 only$/,
   },
   {
     check: "server-addresses",
-    title: "a listener on the address of one node (I31)",
+    title: "a listener that is bound to one fixed IP address (I31)",
     plant: (fixture) => withListener(fixture, 'address = "192.168.1.10:8200"'),
     found: /listens on 192\.168\.1\.10:8200 only/,
   },
   {
     check: "server-addresses",
-    title: "a second listener on the cluster port (I15)",
+    title: "a second listener on Raft's cluster port 8201 (I15)",
     plant: (fixture) =>
       withListener(fixture, 'address = "[::]:8200"\n}\nlistener "tcp" {\naddress = ":8201"'),
     found: /^a listener has the address :8201, so Raft cannot listen/,
   },
   {
     check: "server-addresses",
-    title: "a sidecar on the cluster port (I15)",
+    title: "a sidecar that uses Raft's cluster port 8201 (I15)",
     plant: (fixture) =>
       fixture.patch(
         STATEFUL_SET,
@@ -144,13 +144,13 @@ export const followerHazards: readonly PlantedHazard[] = [
     "https://$(POD_IP):8201",
   ].map((address): PlantedHazard => ({
     check: "server-addresses",
-    title: `the cluster address ${address} (I15)`,
+    title: `that BAO_CLUSTER_ADDR has the unsuitable value ${address} (I15)`,
     plant: (fixture) => withServer(fixture, variables({ BAO_CLUSTER_ADDR: address })),
     found: /^BAO_CLUSTER_ADDR is https/,
   })),
   {
     check: "server-names",
-    title: "the host's network with the chart's dnsPolicy (F49)",
+    title: "pods with hostNetwork but without dnsPolicy ClusterFirstWithHostNet (F49)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, template({ hostNetwork: true, dnsPolicy: "ClusterFirst" })),
     found: /^hostNetwork is on without dnsPolicy ClusterFirstWithHostNet/,
@@ -158,14 +158,14 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-names",
-    title: "a name server outside the cluster (F49)",
+    title: "pods with dnsPolicy None, which cannot resolve each other's names (F49)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, template({ dnsPolicy: "None", dnsConfig: { searches: ["corp.test"] } })),
     found: /^dnsPolicy is None/,
   },
   {
     check: "server-names",
-    title: "the first server's name on loopback (F49)",
+    title: "a hostAliases entry that points the first server's name to loopback (F49)",
     plant: (fixture) =>
       fixture.patch(
         STATEFUL_SET,
@@ -175,7 +175,8 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "join-proxy",
-    title: "a proxy from a Secret, in lower case, that no name of the cluster goes past (F49)",
+    title:
+      "a lower-case http_proxy variable from a Secret, with a no_proxy that does not cover the servers (F49)",
     plant: (fixture) => {
       const data = { http_proxy: Buffer.from("http://me:canary@proxy:3128").toString("base64") };
       fixture.kube.put(`${NS}/secrets/proxy`, { data });
@@ -233,7 +234,7 @@ export const followerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "vote-rights",
-    title: "a token that cannot hold a vote back (F27)",
+    title: "a token that may not demote or remove a Raft voter (F27)",
     plant: ({ servers }) => {
       const of = (path: string) => (/mote$|remove-peer$/.test(path) ? ["read", "list", "sudo"] : ["root"]);
       servers["openbao-0"]!.capabilities = new Proxy({}, { get: (_, path: string) => of(path) });

@@ -18,14 +18,14 @@ writeFileSync(values, `server: { extraEnvironmentVars: { BAO_TOKEN: ${ROOT_TOKEN
 export const hardenHazards: readonly PlantedHazard[] = [
   {
     check: "harden-seal",
-    title: "a seal stanza that is not there (I45)",
+    title: "that the file with the seal stanza does not exist (I45)",
     plant: () => undefined,
     config: { stage: "harden", harden: { seal: { stanza: "/nowhere/seal.hcl" }, keepKeyIn: "key" } },
     found: /"\/nowhere\/seal\.hcl" cannot be read \(ENOENT\)/,
   },
   {
     check: "harden-seal",
-    title: "a seal that comes as a plugin, for OpenBao 2.4 (I45)",
+    title: "a seal that needs a KMS plugin, which OpenBao 2.4 does not support (I45)",
     plant: () => undefined,
     config: {
       stage: "harden",
@@ -45,7 +45,7 @@ export const hardenHazards: readonly PlantedHazard[] = [
   },
   {
     check: "harden-rights",
-    title: "a token that may not rotate the encryption key, and no root token beside it (F27)",
+    title: "a token that may not rotate the encryption key, while the key Secret has no root token (F27)",
     config: { stage: "harden", tokenFile, harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } },
     plant: (fixture) => {
       fixture.patch(SECRET, { data: { "root-token": null } });
@@ -55,7 +55,8 @@ export const hardenHazards: readonly PlantedHazard[] = [
   },
   {
     check: "harden-rights",
-    title: "a token that could make no root token on 2.6, once that is revoked (I44)",
+    title:
+      "a token that could not generate a new root token on OpenBao 2.6 after the old one is revoked (I44)",
     config: { ...REVOKE, tokenFile },
     plant: ({ servers }) => {
       servers["openbao-0"]!.capabilities = PERMISSIONS;
@@ -67,7 +68,7 @@ export const hardenHazards: readonly PlantedHazard[] = [
   },
   {
     check: "root-token-leases",
-    title: "leases that may be the root token's (I44)",
+    title: "leases that may belong to the root token that is to be revoked (I44)",
     config: { ...REVOKE, tokenFile },
     plant: ({ servers }) => (servers["openbao-0"]!.leases = 2),
     found: /^leases in database\/ \(2\)$/,

@@ -1,4 +1,4 @@
-/** They judge the HelmRelease itself, and know nothing without one. */
+/** The checks that read the HelmRelease, and so have no verdict if it is missing. */
 export const OF_THE_RELEASE: readonly string[] = [
   "chart-around-openbao",
   "disruption-budget-value",
@@ -17,7 +17,7 @@ export const OF_THE_RELEASE: readonly string[] = [
   "version-pinned",
 ];
 
-/** Patches of a HelmRelease and a StatefulSet, and the spec of a Job. */
+/** These build a patch for a HelmRelease, a patch for a StatefulSet, and the spec of a Job. */
 export const server = (values: object) => ({ spec: { values: { server: values } } });
 export const template = (spec: object) => ({ spec: { template: { spec } } });
 export const job = (container: object) => ({ template: { spec: { containers: [container] } } });

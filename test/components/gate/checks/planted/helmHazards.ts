@@ -6,13 +6,13 @@ import type { PlantedHazard } from "./plantedHazard";
 export const helmHazards: readonly PlantedHazard[] = [
   {
     check: "no-other-upgrade",
-    title: "somebody's helm upgrade since the pause (F53)",
+    title: "that somebody else has run helm upgrade since the pause (F53)",
     config: { delivery: "helm" },
     fixture: helmFixture,
     plant: ({ kube }) =>
       kube.put(pauseSecretPath("openbao"), { metadata: { annotations: { [REVISION_ANNOTATION]: "2" } } }),
     found: /somebody else upgraded the Helm release: revision 3 \(deployed\)/,
-    // No Helm runs in a unit test.
+    // That check needs Helm, which does not run in a unit test.
     beside: ["helm-renders-same"],
   },
   {

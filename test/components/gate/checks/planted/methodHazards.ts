@@ -23,7 +23,7 @@ import type { PlantedHazard } from "./plantedHazard";
 export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "data-claim-shared",
-    title: "a data volume that no Job can mount beside the server (F37)",
+    title: "a ReadWriteOncePod data volume, which no Job can mount beside the server (F37)",
     plant: (fixture) =>
       fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
         spec: { accessModes: ["ReadWriteOncePod"] },
@@ -32,14 +32,14 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   {
     check: "snapshot-fresh",
-    title: "a snapshot at hand that is days old (F30)",
+    title: "that the snapshot to restore is four days old (F30)",
     config: FROM_FILE,
     plant: (fixture) => noted(fixture, "snapshot", { createdAt: "2026-11-20T08:00:00.000Z" }),
     found: /taken 97\.0 h ago/,
   },
   {
     check: "carry-unchanged",
-    title: "carry none, once a reseed has set the old store aside (H2, F19)",
+    title: "a change to the migration method none after a reseed has set the old store aside (H2, F19)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => fixture.kube.put(JOURNAL, journalOf(["reseed-check", "done"], ["set-aside", "act"])),
@@ -47,14 +47,14 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   {
     check: "reseed-templates",
-    title: "a Job to reseed with that is not there (I48)",
+    title: "that the CronJob which is configured for the reseed does not exist (I48)",
     config: RESEED,
     plant: () => undefined,
     found: /no CronJob "vault-config"/,
   },
   {
     check: "reseed-key-secret",
-    title: "a key Secret that can take no new keys, since it is immutable (F25)",
+    title: "an immutable key Secret, which cannot take the new keys of a reseed (F25)",
     config: RESEED,
     plant: (fixture) => {
       fixture.kube.put(`${BATCH}/cronjobs/vault-config`, {});
@@ -64,7 +64,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   ...[RESEED, FROM_FILE].map((config) => ({
     check: "init-claim",
-    title: `a store that carry ${config.carry} has filled already, once the journal is lost (F5)`,
+    title: `a store that the migration method ${config.carry} has already filled, although the journal is lost (F5)`,
     config,
     fixture: soleRaftFixture,
     plant: (fixture: GateFixture) => {
@@ -75,7 +75,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   })),
   {
     check: "raft-join",
-    title: "a source on Raft with the chart's own config, which names no leader (I29)",
+    title: "a source on Raft whose retry_join names no server (I29)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, raftConfig("")),
@@ -91,7 +91,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-join",
-    title: "a source on Raft whose leader is filled in later (I29)",
+    title: "a source on Raft whose retry_join address is a variable (I29)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, raftConfig(joining("${LEADER}"))),
@@ -99,7 +99,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-node-names",
-    title: "a source on Raft whose node has a random id and the address of a moment (I15)",
+    title: "a source on Raft whose node has a random id and a pod IP as its address (I15)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: ({ servers }) => {
@@ -110,7 +110,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-node-names",
-    title: "a source on Raft whose followers would all take its own id (I15)",
+    title: "a source on Raft whose config gives every pod the same node_id (I15)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("path =", 'node_id = "node1"\n  path =')),

@@ -1,17 +1,20 @@
 import type { GateFixture } from "../../../../support/fixtures/gateFixture";
 
-/** One hazard, put into a healthy world: the named check, and only a change to the world, tells it from the others. */
+/**
+ * One hazard that a test adds to a healthy cluster, and the check that must find it.
+ * The title completes the sentence "the gate uses the check X to find ...".
+ */
 export interface PlantedHazard {
   readonly check: string;
   readonly title: string;
   readonly fixture?: () => GateFixture;
   plant(fixture: GateFixture): unknown;
-  /** Config beside the stage. @default none */
+  /** Config keys besides the stage. @default none */
   readonly config?: Record<string, unknown>;
-  /** Words that the finding must hold. */
+  /** Words that the finding must contain. */
   readonly found: RegExp;
   /** Words that the printed remedy must contain. @default any */
   readonly remedy?: RegExp;
-  /** Every other check that sees the same hazard from its side: it goes through only without them too. @default none */
+  /** All other checks that also report this hazard. @default none */
   readonly beside?: readonly string[] | "all";
 }

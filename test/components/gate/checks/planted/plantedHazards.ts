@@ -39,7 +39,7 @@ import { workloadHazards } from "./workloadHazards";
 import type { PlantedHazard } from "./plantedHazard";
 import { editHazards } from "./editHazards";
 
-/** At least one for each check; those for `xChecks.ts` are in `xHazards.ts`. */
+/** Every check has at least one hazard. Those for `xChecks.ts` are in `xHazards.ts`. */
 export const plantedHazards: readonly PlantedHazard[] = [
   ...baseHazards,
   ...sourceHazards,

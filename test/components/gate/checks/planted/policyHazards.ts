@@ -4,7 +4,7 @@ import type { PlantedHazard } from "./plantedHazard";
 export const policyHazards: readonly PlantedHazard[] = [
   {
     check: "server-egress",
-    title: "a policy that lets the server reach DNS and nothing else (I10)",
+    title: "a NetworkPolicy that lets the servers reach DNS, but not the API server (I10)",
     plant: (fixture) =>
       fixture.patch(`${POLICIES}/default-deny`, {
         spec: { egress: [{ ports: [{ port: 53, protocol: "UDP" }] }] },
@@ -14,7 +14,7 @@ export const policyHazards: readonly PlantedHazard[] = [
   },
   {
     check: "cilium-deny",
-    title: "a deny rule of Cilium (F44)",
+    title: "a Cilium deny rule for Raft's port 8201 (F44)",
     plant: ({ kube }) =>
       kube.put("/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies/x", {
         spec: { endpointSelector: {}, ingressDeny: [{ toPorts: [{ ports: [{ port: "8201" }] }] }] },
@@ -23,7 +23,7 @@ export const policyHazards: readonly PlantedHazard[] = [
   },
   {
     check: "policies-per-pod",
-    title: "a policy that isolates only the first server (F46)",
+    title: "a NetworkPolicy that closes Raft's port on the first server only (F46)",
     plant: ({ kube }) =>
       kube.drop(`${POLICIES}/default-deny`).put(`${POLICIES}/first`, {
         spec: {

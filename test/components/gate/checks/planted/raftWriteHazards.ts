@@ -7,7 +7,7 @@ export const INGRESS = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/
 
 const OF_CHART = { "app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "openbao" };
 
-/** The chart's Ingress and Service, as they are in the mode standalone. */
+/** Adds the chart's Ingress and Service, as they are in standalone mode. */
 export function withIngress(fixture: GateFixture, service: object = {}, metadata: object = {}): GateFixture {
   const paths = [{ path: "/", backend: { service: { name: "openbao", port: { number: 8200 } } } }];
   fixture.kube
@@ -22,7 +22,7 @@ export function withIngress(fixture: GateFixture, service: object = {}, metadata
   return fixture;
 }
 
-/** An admission rule that refuses the writes for which `refuses` is true. */
+/** Adds an admission rule that refuses the writes for which `refuses` is true. */
 export function rule(
   fixture: GateFixture,
   path: RegExp | string,
@@ -36,7 +36,7 @@ export function rule(
   return fixture;
 }
 
-/** This user's Role lacks one verb on one resource. */
+/** Takes one verb on one resource away from the user's Role. */
 export function mayNot(fixture: GateFixture, verb: "create" | "patch", resource: string): GateFixture {
   fixture.kube
     .fail(verb === "create" ? verb : "mergePatch", new RegExp(`/${resource}(/|$)`), 403, "Forbidden")
@@ -60,7 +60,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-pod-admitted",
-    title: "Pod Security that came after the server's start, with one node at the end (F59)",
+    title: "a Pod Security level that would refuse the server's next pod, in a migration to one node (F59)",
     config: { replicas: 1 },
     beside: ["one-node"],
     plant: (fixture) => refuse(fixture, /^openbao-0$/, 'violates PodSecurity "restricted:latest"'),
@@ -68,20 +68,20 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-pod-admitted",
-    title: "a policy that refuses the pod only as Raft will have it (F59)",
+    title: "a policy that refuses the server's pod only once it has the settings for Raft (F59)",
     plant: (fixture) => rule(fixture, `${NS}/pods`, (body) => body.includes("BAO_RAFT_NODE_ID")),
     found: /^Pod openbao-0: HTTP 422/,
   },
   {
     check: "server-pod-admitted",
-    title: "a policy that came before the restarts of stage verify (F59)",
+    title: "a policy that would refuse the server's pod when stage verify restarts it (F59)",
     fixture: raftFixture,
     plant: (fixture) => refuse(fixture, /^openbao-0$/, "denied"),
     found: /^Pod openbao-0: /,
   },
   {
     check: "raft-objects-admitted",
-    title: "a policy against a budget that allows no disruption (I36)",
+    title: "a policy that refuses a PodDisruptionBudget with maxUnavailable 0 (I36)",
     plant: (fixture) => rule(fixture, /poddisruptionbudgets/, (body) => body.includes('"maxUnavailable":0')),
     found: /^PodDisruptionBudget openbao: HTTP 422 Invalid denied by a policy$/,
   },
@@ -109,13 +109,13 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-objects-tried",
-    title: "a Role without the right for a dry run (F59)",
+    title: "that the user lacks the permission for a dry run of the PodDisruptionBudget (F59)",
     plant: (fixture) => mayNot(fixture, "create", "poddisruptionbudgets"),
     found: /^you may not create poddisruptionbudgets.policy$/,
   },
   {
     check: "clients-served",
-    title: "an Ingress, and a Role that may not label the server's pod (I7)",
+    title: "that the user may not set the pod label that the Ingress will need to reach the server (I7)",
     beside: ["sealed-traffic"],
     plant: (fixture) => mayNot(withIngress(fixture), "patch", "pods"),
     found:
@@ -123,7 +123,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "clients-served",
-    title: "a host name of external-dns that the standby Service would get, too (I7)",
+    title: "an external-dns host name that the standby Service would get, too (I7)",
     beside: ["sealed-traffic"],
     plant: (fixture) =>
       withIngress(
@@ -135,7 +135,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "clients-served",
-    title: "a dry run of the label that ends in a server error (I7)",
+    title: "a server error in the dry run that labels the server's pod as active (I7)",
     plant: (fixture) =>
       withIngress(fixture).kube.fail("mergePatch", `${NS}/pods/openbao-0`, 500, "InternalError"),
     found: /HTTP 500/,
@@ -144,7 +144,7 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
   },
   {
     check: "added-load-balancers",
-    title: "a Service of type LoadBalancer, which the chart triples",
+    title: "a Service of type LoadBalancer, to which the chart will add two more load balancers",
     beside: ["sealed-traffic"],
     plant: (fixture) => withIngress(fixture, { type: "LoadBalancer" }),
     found: /^the chart adds openbao-active and openbao-standby with type LoadBalancer/,

@@ -10,7 +10,8 @@ export const rehearsalHazards: readonly PlantedHazard[] = [
   },
   {
     check: "rehearsal-evidence",
-    title: "a cluster that nobody gave up, under a stack that calls itself the rehearsal (F64)",
+    title:
+      "a stack that is configured as a rehearsal, in a namespace that is not labelled as disposable (F64)",
     plant: (fixture) =>
       fixture.patch("/api/v1/namespaces/openbao", {
         metadata: { labels: { "openbao-raft-migration/rehearsal": null } },

@@ -4,7 +4,7 @@ import type { PlantedHazard } from "./plantedHazard";
 export const rollbackHazards: readonly PlantedHazard[] = [
   {
     check: "rollback-finished",
-    title: "a rollback that was left half done (F67)",
+    title: "an unfinished rollback (F67)",
     plant: ({ kube }) => kube.put(JOURNAL, journalOf(["rollback-begin", "act"], ["rollback-swap", "act"])),
     found: /a rollback has begun/,
   },

@@ -15,7 +15,7 @@ export const shareHazards: readonly PlantedHazard[] = [
   },
   {
     check: "key-file-restart",
-    title: "an unseal key that is only in a key file",
+    title: "that the unseal key is only in a key file, so the servers stay sealed after a restart",
     // Temporary files are removed after each test file, and an earlier one may have loaded this module.
     get config() {
       return { keyFile: keyFileWith(UNSEAL_KEY) };
@@ -32,14 +32,14 @@ export const shareHazards: readonly PlantedHazard[] = [
   },
   {
     check: "share-opener",
-    title: "key shares in place of a key that people have already",
+    title: "a request for new key shares although key holders already unseal the servers",
     config: { unseal: "people", harden: { shares } },
     plant: () => undefined,
     found: /key holders already unseal the servers/,
   },
   {
     check: "share-opener",
-    title: "key shares for servers with auto-unseal",
+    title: "a request for key shares although the servers use auto-unseal",
     config: { harden: { shares } },
     plant: ({ servers }) =>
       Object.assign(servers["openbao-0"]!.seal, { type: "transit", recovery_seal: true }),

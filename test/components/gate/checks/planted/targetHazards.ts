@@ -11,7 +11,7 @@ import { raftPolicySpec } from "../../../../../components/cluster/raftPolicyObje
 import { withJournalOf, withNeighbour } from "../../../../support/fixtures/neighbours";
 import type { PlantedHazard } from "./plantedHazard";
 
-/** After the landing somebody has applied the values of the standalone server. */
+/** Simulates that somebody has applied the standalone server's values after stage land. */
 export function oldValuesAgain(fixture: GateFixture): GateFixture {
   fixture.kube
     .put(JOURNAL, journalOf(["stop", "done"], ["resume", "done"]))
@@ -24,21 +24,21 @@ export function oldValuesAgain(fixture: GateFixture): GateFixture {
 export const targetHazards: readonly PlantedHazard[] = [
   {
     check: "stack-target",
-    title: "a stack whose state is of another cluster (F5)",
+    title: "a stack that has already worked on another cluster (F5)",
     plant: (fixture) =>
       (fixture.target = { context: "kind-rehearsal", namespace: "openbao", namespaceUid: "other" }),
     found: /^this stack has worked on namespace "openbao" in context "kind-rehearsal" \(uid other\)/,
   },
   {
     check: "stack-target",
-    title: "a production stack in the rehearsal's namespace (F66)",
+    title: "a production stack in a namespace that is labelled as a rehearsal (F66)",
     plant: (fixture) => (fixture.rehearsal = { fault: "no rehearsal is named" }),
     beside: ["rehearsal-evidence"],
     found: /^namespace "openbao" is labelled as a rehearsal/,
   },
   {
     check: "settings-unchanged",
-    title: "another Raft timing than that of the cutover (F5)",
+    title: "a performanceMultiplier that differs from the one used in the cutover (F5)",
     fixture: raftFixture,
     plant: (fixture) => {
       const plan = { carry: "migrate", timing: "performance_multiplier 5" };
@@ -60,7 +60,7 @@ export const targetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "other-migration",
-    title: "the network policy of another release's Raft (F5)",
+    title: "that the NetworkPolicy openbao-raft already belongs to another release (F5)",
     plant: (fixture) =>
       withNeighbour(fixture, "keeper", "raft").kube.put(`${POLICIES}/openbao-raft`, {
         spec: raftPolicySpec("keeper", ["Ingress"]),
@@ -70,7 +70,7 @@ export const targetHazards: readonly PlantedHazard[] = [
   },
   {
     check: "old-values-again",
-    title: "the values from before the move, applied after the landing (I1)",
+    title: "that the old values for file storage were applied again after stage land (I1)",
     fixture: raftFixture,
     plant: oldValuesAgain,
     found: /^somebody has applied values for storage "file" after the migration, and openbao-0 will not open/,

@@ -52,7 +52,7 @@ export const unsealerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "initialisers",
-    title: "a finished Job that initialises through the Service (I3)",
+    title: "a finished Job that initialises OpenBao through the Service (I3)",
     plant: ({ kube }) =>
       kube.put(`${BATCH}/jobs/boot`, {
         spec: operator("init", "openbao"),
@@ -62,31 +62,36 @@ export const unsealerHazards: readonly PlantedHazard[] = [
   },
   {
     check: "init-jobs",
-    title: "a Job that initialises (I2)",
+    title: "a Job that initialises OpenBao (I2)",
     plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-config`, { spec: initJob }),
     found: /Job vault-config/,
     beside: ["active-jobs"],
   },
   {
     check: "init-jobs",
-    title: "a CronJob that initialises (F57)",
+    title: "a CronJob that initialises OpenBao (F57)",
     plant: ({ kube }) =>
       kube.put(`${BATCH}/cronjobs/vault-init`, {
         spec: { schedule: "0 * * * *", jobTemplate: { spec: initJob } },
       }),
     found: /CronJob vault-init/,
   },
-  initialises("an init as a list of words", { command: ["bao", "operator", "init"] }),
-  initialises("an init split between command and args", { command: ["bao"], args: ["operator", "init"] }),
-  initialises("an init beside a question for its status", {
+  initialises("a CronJob whose command is bao operator init as a list of words", {
+    command: ["bao", "operator", "init"],
+  }),
+  initialises("a CronJob whose bao operator init is split between command and args", {
+    command: ["bao"],
+    args: ["operator", "init"],
+  }),
+  initialises("a CronJob that runs bao operator init as well as the harmless init -status", {
     command: ["sh", "-c", "bao operator init -key-shares=1; bao operator init -status"],
   }),
   {
     check: "init-jobs",
-    title: "an answer that is no list of Jobs (I2)",
+    title: "that the API server's answer for the Jobs is not a list (I2)",
     plant: ({ kube }) => kube.answer("get", `${BATCH}/jobs`, () => ({ kind: "Status" })),
     found: /the response is not a list/,
-    // Every check that looks at Jobs stops for the same cause.
+    // Every check that reads the Jobs fails for the same reason.
     beside: ["active-jobs", "snapshot-jobs", "unsealers"],
   },
 ];

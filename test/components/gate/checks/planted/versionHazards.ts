@@ -15,7 +15,7 @@ const runVersion = (fixture: GateFixture, version: string) => {
     template({ containers: [{ name: "openbao", image: `openbao:${version}` }] }),
   );
 };
-/** Every node holds the image. */
+/** Lists the image as present on every node. */
 const pulled = (fixture: GateFixture, image: string) => {
   for (const n of [0, 1, 2])
     fixture.patch(`/api/v1/nodes/node-${n}`, {
@@ -30,14 +30,14 @@ const templateVersion = (fixture: GateFixture, version: string) =>
   );
 const SELF_INIT =
   'listener "tcp" {\n tls_disable = true\n}\nstorage "file" {\n path = "/openbao/data"\n}\ninitialize "x" {}\n';
-/** A HelmRelease that somebody suspended, with another tag than the one that was applied. */
+/** Suspends the HelmRelease, and gives it another image tag than the one that was applied. */
 const suspendedTag = (fixture: GateFixture, tag: string) =>
   fixture.patch(RELEASE, { spec: { suspend: true, values: { server: { image: { tag } } } } });
 
 export const versionHazards: readonly PlantedHazard[] = [
   {
     check: "server-config",
-    title: "two storages in the config (I40)",
+    title: "two storage blocks in the server config (I40)",
     plant: (fixture) =>
       fixture.patch(
         RELEASE,
@@ -52,14 +52,14 @@ export const versionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-config",
-    title: "a config that would initialise each new server (I27)",
+    title: "an initialize stanza, which would initialise each new server (I27)",
     plant: (fixture) =>
       fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: SELF_INIT } } } } }),
     found: /an initialize stanza/,
   },
   {
     check: "listener-tls",
-    title: "a listener with TLS (F61)",
+    title: "a listener with TLS, although the config key tls is not set (F61)",
     plant: (fixture) =>
       fixture.patch(
         RELEASE,
@@ -81,74 +81,75 @@ export const versionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "version-source",
-    title: "OpenBao 2.5.0 (I11)",
+    title: "that the source runs the unsupported OpenBao 2.5.0 (I11)",
     plant: (fixture) => runVersion(fixture, "2.5.0"),
     found: /2\.5\.0/,
   },
   {
     check: "version-source",
-    title: "OpenBao 2.7 (I12)",
+    title: "that the source runs OpenBao 2.7, which has no file storage (I12)",
     plant: (fixture) => runVersion(fixture, "2.7.0"),
     beside: ["source-unsealed"],
     found: /2\.7\.0/,
   },
   {
     check: "version-source",
-    title: "OpenBao 2.7 in suspended values (I12)",
+    title: "OpenBao 2.7 in the values of a suspended HelmRelease (I12)",
     plant: (fixture) => suspendedTag(fixture, "2.7.0"),
     found: /server\.image\.tag 2\.7\.0 in the values, running 2\.4\.0/,
-    // version-target sees it too, but can be waived.
+    // The check version-target also reports this, but it can be waived.
     beside: ["version-target"],
   },
   {
     check: "version-source",
-    title: "OpenBao 2.5.0 in suspended values (I11)",
+    title: "OpenBao 2.5.0 in the values of a suspended HelmRelease (I11)",
     plant: (fixture) => suspendedTag(fixture, "v2.5.0"),
     found: /server\.image\.tag 2\.5\.0 in the values/,
     beside: ["version-target"],
   },
   {
     check: "version-source",
-    title: "OpenBao 2.7 in the template, which the Jobs have, while an old pod runs on (I12)",
+    title:
+      "OpenBao 2.7 in the StatefulSet's template, which the Jobs would use, while the pod still runs 2.4 (I12)",
     plant: (fixture) => templateVersion(fixture, "2.7.1"),
     found: /image tag 2\.7\.1 in the template, running 2\.4\.0/,
     beside: ["source-unsealed", "version-target"],
   },
   {
     check: "version-target",
-    title: "an image of another version in the template (I12)",
+    title: "another version in the StatefulSet's template than the pod runs (I12)",
     plant: (fixture) => templateVersion(fixture, "2.4.1"),
     found: /image tag 2\.4\.1, running 2\.4\.0/,
   },
   {
     check: "version-target",
-    title: "a tag in suspended values that does not run yet (I12)",
+    title: "another image tag in the values of a suspended HelmRelease than the pod runs (I12)",
     plant: (fixture) => suspendedTag(fixture, "2.4.3"),
     found: /server\.image\.tag 2\.4\.3 in the values, running 2\.4\.0/,
   },
   {
     check: "version-target",
-    title: "a tag in the values that names no version (I12)",
+    title: "the image tag latest, which names no version, in the values (I12)",
     plant: (fixture) => suspendedTag(fixture, "latest"),
     found: /server\.image\.tag "latest" in the values names no version/,
     beside: ["version-pinned"],
   },
   {
     check: "version-target",
-    title: "a pre-release of the version that runs (I12)",
+    title: "a release candidate of the running version in the StatefulSet's template (I12)",
     plant: (fixture) => templateVersion(fixture, "2.4.0-rc1"),
     found: /image tag 2\.4\.0-rc1, running 2\.4\.0/,
   },
   {
     check: "version-pinned",
-    title: "a tag that moves on with each patch (I12)",
+    title: "the image tag 2.4, which does not pin the patch version (I12)",
     plant: (fixture) => suspendedTag(fixture, "2.4"),
     found: /^server\.image\.tag 2\.4$/,
     beside: ["version-target"],
   },
   {
     check: "version-pinned",
-    title: "a range of charts without a tag (I12)",
+    title: "a chart version range without a pinned image tag (I12)",
     plant: (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
     found: /chart openbao 0\.x, and no tag/,
   },

@@ -4,20 +4,20 @@ import type { PlantedHazard } from "./plantedHazard";
 export const workloadHazards: readonly PlantedHazard[] = [
   {
     check: "active-jobs",
-    title: "a Job that still runs (F22)",
+    title: "a Job that is still running in the namespace (F22)",
     plant: ({ kube }) => kube.put(`${BATCH}/jobs/vault-seed`, { spec: {} }),
     found: /vault-seed/,
   },
   {
     check: "cron-jobs",
-    title: "CronJobs that cannot be listed",
+    title: "that the user may not list CronJobs",
     plant: ({ kube }) => kube.fail("get", `${BATCH}/cronjobs`, 403, "Forbidden"),
     found: /Forbidden/,
     beside: ["init-jobs", "snapshot-jobs", "unsealers"],
   },
   {
     check: "push-secrets",
-    title: "a PushSecret that refreshes (I48)",
+    title: "a PushSecret that periodically writes secrets (I48)",
     plant: ({ kube }) =>
       kube.put("/apis/external-secrets.io/v1alpha1/namespaces/flux-system/pushsecrets/seed", {
         metadata: { namespace: "flux-system" },
@@ -27,7 +27,7 @@ export const workloadHazards: readonly PlantedHazard[] = [
   },
   {
     check: "pod-webhooks",
-    title: "a webhook on updates of pods (I9)",
+    title: "a mutating webhook for updates of pods (I9)",
     plant: ({ kube }) =>
       kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/kyverno", {
         webhooks: [{ name: "freeze", rules: [{ operations: ["UPDATE"], resources: ["pods"] }] }],
@@ -44,7 +44,7 @@ export const workloadHazards: readonly PlantedHazard[] = [
   },
   {
     check: "quota-room",
-    title: "a quota that is used beyond its bound (F59)",
+    title: "a quota that is already exceeded (F59)",
     plant: ({ kube }) =>
       kube.put(`${NS}/resourcequotas/pods`, { status: { hard: { pods: "5" }, used: { pods: "6" } } }),
     found: /pods: pods/,
@@ -52,7 +52,7 @@ export const workloadHazards: readonly PlantedHazard[] = [
   },
   {
     check: "quota-room",
-    title: "a quota that is used up in another unit (F59)",
+    title: "a used-up quota whose limit and usage have different units (F59)",
     plant: ({ kube }) =>
       kube.put(`${NS}/resourcequotas/memory`, {
         status: { hard: { "limits.memory": "4Gi" }, used: { "limits.memory": "4096Mi" } },
