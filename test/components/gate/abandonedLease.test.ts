@@ -17,13 +17,13 @@ describe("the gate's wait for another run's Lease", () => {
     assert.equal(fixture.kube.writes.length, writes);
   });
 
-  it("gives up when the holder renews it", async () => {
+  it("gives up if the other run renews the Lease", async () => {
     const { fixture, wait } = await withLease("2026-11-24T08:59:59Z");
     fixture.patch(LEASE, { spec: { renewTime: "2026-11-24T09:00:01Z" } });
     assert.equal(await wait(), false);
   });
 
-  it("does not begin for a Lease that has expired, or that will not expire soon", async () => {
+  it("is skipped if the Lease has already expired, or will not expire soon", async () => {
     for (const time of ["2026-11-24T08:00:00Z", "2026-11-24T10:00:00Z", ""])
       assert.equal(await (await withLease(time)).wait(), false);
   });

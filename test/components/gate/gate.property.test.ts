@@ -18,7 +18,7 @@ import {
 
 const REPORT_BOUND = 200_000;
 
-/** Nothing in it can move a terminal's cursor, forge a line or hold a secret. */
+/** Asserts that the text is bounded, and cannot move a terminal's cursor, forge a line or reveal a secret. */
 function assertInert(text: string): void {
   assert.ok(text.length < REPORT_BOUND, `${text.length} characters`);
   assert.doesNotMatch(text, /[\p{Cf}\p{Zl}\p{Zp}\p{Cs}]|(?!\n)\p{Cc}/u);
@@ -28,12 +28,12 @@ function assertInert(text: string): void {
   }
 }
 
-describe("gate with hostile answers", () => {
+describe("the gate, with hostile answers from the servers,", () => {
   itInShares(
-    "gives a verdict on any answer of the API server and of OpenBao, bounded and inert (F63)",
+    "gives a report of bounded size, without control characters or secrets, for any answer of the API server or OpenBao (F63)",
     300,
     async (runs) => {
-      // One run asks for some 40 answers, so these are more than 10,000 of them.
+      // One run reads about 40 answers, so this covers more than 10,000.
       await fc.assert(
         fc.asyncProperty(
           fc.boolean(),
@@ -72,7 +72,7 @@ describe("gate with hostile answers", () => {
     },
   );
 
-  itInShares("never repeats what the key Secret holds, whatever it is (F25)", 100, async (runs) => {
+  itInShares("never prints a value of the key Secret, whatever that value is (F25)", 100, async (runs) => {
     const stored = fc.oneof(
       fc.string({ minLength: 12, maxLength: 80 }),
       fc.base64String({ minLength: 16, maxLength: 64 }),
@@ -87,7 +87,7 @@ describe("gate with hostile answers", () => {
         const text = formatReport(report) + reportJson(report) + JSON.stringify(state);
         for (const secret of [key, token]) {
           const plain = secret.trim();
-          // A text that the report has by itself, such as "openbao", proves nothing.
+          // A short text, or one with spaces, could occur in the report by chance.
           if (plain.length < 12 || / /.test(plain)) continue;
           assert.ok(!text.includes(plain) && !text.includes(encode(secret)), "a stored value was shown");
         }
@@ -97,7 +97,7 @@ describe("gate with hostile answers", () => {
   });
 });
 
-describe("config with hostile values", () => {
+describe("a config with hostile values", () => {
   const key = fc.constantFrom(
     ..."stage carry context namespace release replicas keySecret git inventory podTimeoutSeconds waivers other".split(
       " ",
@@ -111,43 +111,51 @@ describe("config with hostile values", () => {
     },
   );
 
-  itInShares("is parsed or refused by name, never with a crash (F62)", 10_000, (runs) => {
-    fc.assert(
-      fc.property(raw, (values) => {
-        const result = parseConfig(values);
-        if (result.ok) return;
-        assert.ok(result.findings.length > 0);
-        for (const finding of result.findings) assert.ok(finding.found.length < 400);
-      }),
-      runs,
-    );
-  });
+  itInShares(
+    "is either parsed or refused with short findings, and never crashes the parser (F62)",
+    10_000,
+    (runs) => {
+      fc.assert(
+        fc.property(raw, (values) => {
+          const result = parseConfig(values);
+          if (result.ok) return;
+          assert.ok(result.findings.length > 0);
+          for (const finding of result.findings) assert.ok(finding.found.length < 400);
+        }),
+        runs,
+      );
+    },
+  );
 
-  it("names a key that has a length which cannot be measured (F62)", () => {
+  it("is refused, with the key's name, if a value is an object whose length cannot be converted to text (F62)", () => {
     const result = parseConfig({ stage: "network", namespace: { length: { toString: 1 } } });
     assert.ok(!result.ok && result.findings.every(({ key }) => key === "openbao-migration:namespace"));
   });
 
-  itInShares("gives a bounded, inert report (F62)", 500, async (runs) => {
-    const state = await standaloneFixture().readState();
-    fc.assert(
-      fc.property(raw, (values) => {
-        const result = parseConfig(values);
-        const config = result.ok ? result.config : configOf();
-        assertInert(formatReport(evaluate(result, config, state).report));
-      }),
-      runs,
-    );
-  });
+  itInShares(
+    "gives a report of bounded size, without control characters or secrets (F62)",
+    500,
+    async (runs) => {
+      const state = await standaloneFixture().readState();
+      fc.assert(
+        fc.property(raw, (values) => {
+          const result = parseConfig(values);
+          const config = result.ok ? result.config : configOf();
+          assertInert(formatReport(evaluate(result, config, state).report));
+        }),
+        runs,
+      );
+    },
+  );
 
-  it("cuts a value and a key of 1 MB short", async () => {
+  it("gives a report of bounded size if a key and its values are 1 MB long", async () => {
     const big = "x".repeat(1_000_000);
     const state = await standaloneFixture().readState();
     const result = parseConfig({ stage: "network", context: big, [big]: big, namespace: big });
     assertInert(formatReport(evaluate(result, configOf(), state).report));
   });
 
-  it("lets no name through that is more than a name (F62)", () => {
+  it("is accepted only if its namespace or release is a valid DNS label (F62)", () => {
     fc.assert(
       fc.property(
         fc.constantFrom("namespace", "release"),

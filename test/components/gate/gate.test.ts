@@ -30,7 +30,7 @@ async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}
   return fixture.gate(configOf(values), among);
 }
 
-/** What the cluster looks like after `pause`, `stop` and while the server is down. */
+/** Returns the cluster after the steps `pause` and `stop`, while the server is down. */
 function stopped(): GateFixture {
   const fixture = openPolicy(standaloneFixture());
   fixture.patch(RELEASE, {
@@ -42,8 +42,8 @@ function stopped(): GateFixture {
   return fixture;
 }
 
-describe("gate", () => {
-  it("knows the proven key again, (F24)", async () => {
+describe("the gate", () => {
+  it("passes the check key-proven if the Secret still has the key that was tested (F24)", async () => {
     const fingerprint = keyFingerprint(UNSEAL_KEY, "store");
     const fixture = journalled(standaloneFixture(), "key-proof", { store: "store", fingerprint });
     const { report } = await gateOf(fixture, { stage: "cutover" });
@@ -51,14 +51,14 @@ describe("gate", () => {
     assert.equal(row?.outcome, "PASS");
   });
 
-  it("stops a cutover that goes on under another key than the proven one (F26)", async () => {
+  it("blocks the rest of a cutover if the Secret has another key than the one that was tested (F26)", async () => {
     const fixture = journalled(stopped(), "key-proof", { store: "store", fingerprint: "another" });
     const { report } = await gateOf(fixture, { stage: "cutover" });
     assert.equal(report.rows.find((one) => one.check.id === "key-proven")?.outcome, "FAIL");
     assert.equal(blocks(report), true);
   });
 
-  it("changes nothing: it asks for rights, and for the time by a dry run", async () => {
+  it("changes nothing, because its only writes are permission reviews and dry runs", async () => {
     const fixture = standaloneFixture();
     await fixture.readState();
     const stored = fixture.kube.writes.filter(
@@ -69,7 +69,7 @@ describe("gate", () => {
     assert.deepEqual(posts, ["POST /v1/sys/capabilities-self"]);
   });
 
-  it("freezes what it saw, and keeps no secret in it", async () => {
+  it("freezes the cluster state that it has read, and keeps no secret in it", async () => {
     const state = await standaloneFixture().readState();
     assert.throws(() => ((state as { takenAt: string }).takenAt = "x"), TypeError);
     assert.ok(
@@ -84,7 +84,7 @@ describe("gate", () => {
   describe("with an API server that does not answer", () => {
     simulateTime();
 
-    it("takes a slow look for no skew of clocks (F60)", async () => {
+    it("does not mistake a slow reading of the cluster for clock skew (F60)", async () => {
       const fixture = standaloneFixture();
       let asked = 0;
       fixture.kube.answer("create", /configmaps$/, () => {
@@ -98,7 +98,7 @@ describe("gate", () => {
       assert.ok(Date.parse(state.takenAt) <= asked, `${state.takenAt}, asked ${asked}`);
     });
 
-    it("ends within its bound when nothing answers", async () => {
+    it("blocks within the timeout for a group of requests, and says that there was no answer", async () => {
       const fixture = standaloneFixture();
       const { access } = fixture;
       const never = new Promise<never>(() => undefined);
@@ -111,7 +111,7 @@ describe("gate", () => {
       assert.match(formatReport(gate.report), /no\s+answer\s+within\s+50\s+ms/);
     });
 
-    it("ends as a whole within its bound, whatever waits for what, and says so (F11)", async () => {
+    it("ends within the overall timeout for reading the cluster, and names that timeout (F11)", async () => {
       const fixture = standaloneFixture();
       const kube = Object.create(fixture.kube) as typeof fixture.kube;
       for (const verb of ["get", "find", "list", "create"] as const)
@@ -129,7 +129,7 @@ describe("gate", () => {
     });
   });
 
-  it("says one cause once when there is no kubeconfig, beside the faults of the config", async () => {
+  it("reports a missing kubeconfig context only once, together with the errors in the config", async () => {
     const raw = { stage: "cutovr", replicas: 2, namspace: "x", namespace: "vault" };
     const result = parseConfig(raw);
     const gate = await runGate(result, {
@@ -145,14 +145,14 @@ describe("gate", () => {
     assert.match(text, /^Stopped: 4 problems/);
   });
 
-  it("does not repeat a key that was put where the key's name belongs", () => {
+  it("does not print an unseal key that was put into the config in place of the name of the Secret's key", () => {
     const result = parseConfig({ stage: "backup", keySecret: { unsealKey: "canary/canary+canary=" } });
     assert.ok(!result.ok);
     assert.match(result.findings[0]!.found, /^a text of 21 characters, which is not shown/);
     assert.doesNotMatch(JSON.stringify(result.findings), /canary/);
   });
 
-  it("takes no token or key for the name of the Secret's key that holds it: a name is shown", () => {
+  it("refuses a token or a hexadecimal key as the name of the Secret's key, without printing it", () => {
     for (const held of ["s.canaryCanaryCanary00000001", "0f".repeat(32)]) {
       const result = parseConfig({ stage: "network", keySecret: { unsealKey: held } });
       assert.ok(!result.ok);
@@ -161,7 +161,7 @@ describe("gate", () => {
     assert.equal(parseConfig({ stage: "network", keySecret: { unsealKey: "unseal-key.b64" } }).ok, true);
   });
 
-  it("judges the cluster though the config is broken, and shows both together", async () => {
+  it("checks the cluster even if the config is invalid, and reports both kinds of problem together", async () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.seal["sealed"] = true;
     const raw = { stage: "moon", replicas: 4 };
@@ -171,7 +171,7 @@ describe("gate", () => {
     assert.match(text, /- server: openbao-0 is sealed\n +To fix it: .+\n/);
   });
 
-  it("gives the same report in whatever order the checks come", async () => {
+  it("gives the same report regardless of the order of the checks", async () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.seal["version"] = "2.5.0";
     const straight = await gateOf(fixture);
@@ -179,7 +179,7 @@ describe("gate", () => {
     assert.equal(formatReport(turned.report), formatReport(straight.report));
   });
 
-  it("shows a fault of a later stage, and lets the configured one through", async () => {
+  it("shows a finding for a later stage without blocking the configured stage", async () => {
     const fixture = standaloneFixture();
     fixture.kube.drop("/api/v1/namespaces/openbao/services/openbao-internal");
     const gate = await gateOf(fixture, { stage: "network" });
@@ -191,7 +191,7 @@ describe("gate", () => {
     assert.equal(blocks((await gateOf(fixture, { stage: "replicas" })).report), true);
   });
 
-  it("shows findings first, then how many checks of each stage passed; all of them when asked", async () => {
+  it("shows the findings first, then the number of passed checks for each stage, and lists every check on request", async () => {
     const fixture = standaloneFixture();
     fixture.kube.drop("/api/v1/namespaces/openbao/services/openbao-internal");
     const { report } = await gateOf(fixture, { stage: "replicas", backup: { file: "a.tar.gz" } });
@@ -207,18 +207,18 @@ describe("gate", () => {
     for (const row of report.rows) assert.ok(all.includes(` ${row.check.id} `), row.check.id);
   });
 
-  it("names the stage that the world shows", async () => {
+  it("derives from the cluster which stage has been reached", async () => {
     assert.equal((await gateOf(standaloneFixture())).observed, "none");
     assert.equal((await gateOf(openPolicy(standaloneFixture()))).observed, "network");
     assert.equal((await gateOf(raftFixture())).observed, "replicas");
   });
 
-  it("lets a cutover go on that was killed while the server was down", async () => {
+  it("lets a cutover continue that was killed while the server was down", async () => {
     const gate = await gateOf(stopped(), { stage: "cutover" });
     assert.equal(blocks(gate.report), false, formatReport(gate.report));
   });
 
-  it("lets a cutover go on that was killed before the first unseal on Raft", async () => {
+  it("lets a cutover continue that was killed before the first unseal on Raft", async () => {
     const fixture = stopped();
     const again = openPolicy(standaloneFixture());
     fixture.kube.put(
@@ -235,7 +235,7 @@ describe("gate", () => {
     assert.equal(blocks(gate.report), false, formatReport(gate.report));
   });
 
-  it("lets the replicas go on that were killed with a sealed follower", async () => {
+  it("lets stage replicas continue that was killed before the last follower had joined", async () => {
     const fixture = raftFixture();
     fixture.servers["openbao-2"]!.up = false;
     for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 2);
@@ -244,7 +244,7 @@ describe("gate", () => {
     assert.equal(blocks(gate.report), false, formatReport(gate.report));
   });
 
-  it("stops in a RunError without a stack, and names nothing secret", async () => {
+  it("blocks with Pulumi's RunError, which prints no stack trace, and has no secret in its report", async () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.up = false;
     const { report } = await gateOf(fixture);
@@ -256,7 +256,7 @@ describe("gate", () => {
     assert.ok(!text.includes(UNSEAL_KEY) && !text.includes(ROOT_TOKEN));
   });
 
-  it("warns of the file that PULUMI_DEBUG_GRPC names, and goes on: the leak scan reads it", async () => {
+  it("warns, without blocking, that PULUMI_DEBUG_GRPC writes secrets to a file in plain text", async () => {
     const { report } = await gateOf(standaloneFixture());
     const warnings: string[] = [];
     mock.method(pulumi.log, "info", () => Promise.resolve());
@@ -271,7 +271,7 @@ describe("gate", () => {
     assert.match(warnings.join(), /secret ones in plain text, into "\/tmp\/messages\.json". Unset it/);
   });
 
-  it("gives machines the same verdicts as people", async () => {
+  it("lists the same checks in its JSON report as in its text report", async () => {
     const { report } = await gateOf(standaloneFixture());
     const json = JSON.parse(reportJson(report)) as {
       blocked: boolean;
@@ -284,7 +284,7 @@ describe("gate", () => {
     );
   });
 
-  it("shows one finding for one cause, with the remedy that the finding names", async () => {
+  it("shows only the finding for the cause, with its remedy, if that explains another check's failure", async () => {
     const failing = (id: string, more = {}) => ({
       ...checks[0]!,
       id,
@@ -300,7 +300,7 @@ describe("gate", () => {
     assert.match(formatReport((await gateOf(standaloneFixture(), {}, later)).report), /found by effect/);
   });
 
-  it("takes a check that throws for unknown, and stops", async () => {
+  it("blocks if a check throws an error, and does not print the error's text", async () => {
     const broken = { ...checks[0]!, id: "broken", judge: () => assert.fail("secret text") };
     const gate = await gateOf(standaloneFixture(), {}, [broken]);
     assert.equal(blocks(gate.report), true);

@@ -32,12 +32,12 @@ const problemsIn = (text: string) =>
   [...(/Fix these first:\n([^]*?)\n\n/.exec(text)?.[1] ?? "").matchAll(/^- ([-\w]+):/gm)].map(([, id]) => id);
 
 describe("the gate's report of a stack", () => {
-  it("begins with the target, and ends with the next command", async () => {
+  it("begins with the context, namespace and release, and ends with the next command", async () => {
     const lines = (await reportOf(standaloneFixture(), {})).split("\n");
     assert.deepEqual([lines[0], lines.at(-1)], ["eu / openbao / openbao", "  npm run stage -- prod network"]);
   });
 
-  it("says first that clients are not served, and calls no stage done that the journal has not passed", async () => {
+  it("says first that OpenBao is unavailable in a cutover, and marks only the stages as done that the journal has passed", async () => {
     const text = await reportOf(sealedInCutover(), { stage: "cutover", unseal: "people" });
     assert.match(
       text,
@@ -46,13 +46,13 @@ describe("the gate's report of a stack", () => {
     assert.match(text, /backup +the stage is done\n +cutover +nothing to check/);
   });
 
-  it("checks token and evidence in the first preview, also where no policy closes a port", async () => {
+  it("checks the token and the rehearsal evidence in the first preview, even if stage network has no port to open", async () => {
     const fixture = inProduction(openPolicy(standaloneFixture()), { fault: "no rehearsal is named" });
     fixture.servers["openbao-0"]!.token = "s.anotherTokenOfTheServer01";
     assert.deepEqual(problemsIn(await reportOf(fixture, {})), ["rehearsal-evidence", "token-rights"]);
   });
 
-  it("has at most three findings for three wrong settings, with the right names", async () => {
+  it("has only two findings for a wrong release, key Secret and delivery, with commands that set the right names", async () => {
     const fixture = helmFixture();
     fixture.kube.put(`${NS}/secrets/openbao-keys`, { data: fixture.kube.peek(SECRET)!["data"] }).drop(SECRET);
     const text = await reportOf(fixture, { release: "vault", delivery: "flux" });

@@ -18,7 +18,7 @@ async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}
   return fixture.gate(configOf(values));
 }
 
-describe("gate waivers", () => {
+describe("waivers", () => {
   const waive = (check: string, expires = "2026-12-31") => ({
     waivers: [{ check, reason: "agreed", expires }],
   });
@@ -32,7 +32,7 @@ describe("gate waivers", () => {
     return fixture;
   };
 
-  it("let a check through, and show its reason and date", async () => {
+  it("let a failed check pass, and the report shows their reason and expiry date", async () => {
     const { report } = await gateOf(quota(), waive("quota-room"));
     assert.equal(blocks(report), false);
     assert.match(
@@ -41,7 +41,7 @@ describe("gate waivers", () => {
     );
   });
 
-  it("hold on their last day, and not on the day after", async () => {
+  it("are valid on their expiry date, and not on the day after", async () => {
     assert.equal(blocks((await gateOf(quota(), waive("quota-room", "2026-11-24"))).report), false);
     const late = await gateOf(quota(), waive("quota-room", "2026-11-23"));
     assert.equal(late.report.rows.find((row) => row.check.id === "quota-room")?.outcome, "FAIL");
@@ -56,7 +56,7 @@ describe("gate waivers", () => {
     assert.match(report.config[0]!.expected, /cannot/);
   });
 
-  it("keep no server down: one that is needless or has expired stops no cutover that is under way (F1)", async () => {
+  it("do not block a cutover while the server is down, even if they are needless or have expired (F1)", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, { spec: { replicas: 0 } });
     const needless = await gateOf(fixture, waive("quota-room"));
     assert.match(needless.report.config[0]!.found, /which passes/);
@@ -64,7 +64,7 @@ describe("gate waivers", () => {
       metadata: { annotations: { [PAUSED_ANNOTATION]: "tester" } },
       spec: { suspend: true },
     });
-    // It serves still, as after a rollback that left Flux paused: nothing is urgent.
+    // The server is still running, as after a rollback that left Flux paused, so nothing is urgent.
     assert.match((await gateOf(fixture, waive("quota-room"))).report.config[0]!.found, /which passes/);
     delete fixture.servers["openbao-0"];
     fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
@@ -72,7 +72,7 @@ describe("gate waivers", () => {
       assert.deepEqual((await gateOf(fixture, waive("quota-room", expires))).report.config, []);
   });
 
-  it("never let a half-done rollback through (F67)", async () => {
+  it("cannot override the check for an unfinished rollback (F67)", async () => {
     const fixture = standaloneFixture();
     fixture.kube.put(JOURNAL, journalOf(["rollback-begin", "act"], ["rollback-swap", "act"]));
     const { report } = await gateOf(fixture, waive("rollback-finished"));
@@ -80,7 +80,7 @@ describe("gate waivers", () => {
     assert.match(report.config[0]!.expected, /this one cannot/);
   });
 
-  it("are an error when nothing needs them, when nobody knows the check, and when given twice", async () => {
+  it("are an error if the check passes, if the check does not exist, or if the check is waived twice", async () => {
     assert.match(
       (await gateOf(standaloneFixture(), waive("quota-room"))).report.config[0]!.found,
       /which passes/,
@@ -94,7 +94,7 @@ describe("gate waivers", () => {
     assert.match(twice.report.config[0]!.found, /already waived/);
   });
 
-  it("end within 90 days", async () => {
+  it("must expire within 90 days", async () => {
     assert.deepEqual((await gateOf(quota(), waive("quota-room", "2027-02-22"))).report.config, []);
     const { config } = (await gateOf(quota(), waive("quota-room", "2027-02-23"))).report;
     assert.deepEqual(config, [
@@ -107,7 +107,7 @@ describe("gate waivers", () => {
     ]);
   });
 
-  it("are shown when nothing needs them, and on the way back too", async () => {
+  it("are listed as unused if their check's stage is done, or if the run is a rollback", async () => {
     const line = /- quota-room until 2026-12-31: not used, (.*?)\. Reason: agreed/;
     const done = (await gateOf(raftFixture(), waive("quota-room"))).report;
     assert.equal(line.exec(findingLines(done).join("\n"))?.[1], "because the check's stage is done");
@@ -116,19 +116,19 @@ describe("gate waivers", () => {
     assert.equal(line.exec(findingLines(back).join("\n"))?.[1], "because this run has no such check");
   });
 
-  it("are no error any more once their stage is done", async () => {
+  it("are no longer an error for being needless once their check's stage is done", async () => {
     assert.deepEqual((await gateOf(raftFixture(), waive("quota-room"))).report.config, []);
   });
 });
 
-describe("a token that may not look at itself (F27)", () => {
+describe("a token that may not call lookup-self (F27)", () => {
   const fixture = () => {
     const made = standaloneFixture();
     made.servers["openbao-0"]!.ttl = "forbidden";
     return made;
   };
 
-  it("is met from stage network on, with the rule that helps", async () => {
+  it("blocks the migration from stage network on, and the remedy shows the missing policy rule", async () => {
     const { report } = await gateOf(fixture(), { stage: "network" });
     assert.equal(blocks(report), true);
     assert.match(
@@ -137,7 +137,7 @@ describe("a token that may not look at itself (F27)", () => {
     );
   });
 
-  it("can be waived, and its rights cannot", async () => {
+  it("is accepted with a waiver of token-lifetime, whereas a rejected token cannot be waived", async () => {
     const waivers = [{ check: "token-lifetime", reason: "periodic", expires: "2026-12-31" }];
     assert.equal(blocks((await gateOf(fixture(), { stage: "network", waivers })).report), false);
     const ended = fixture();

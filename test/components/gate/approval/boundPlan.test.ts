@@ -26,26 +26,26 @@ async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}
   return fixture.gate(configOf(values));
 }
 
-/** One thing moves between preview and update. */
+/** Each entry changes one fact between the preview and the update. */
 const MOVES: readonly { fact: string; title: string; move: (fixture: GateFixture) => unknown }[] = [
   {
     fact: "pod openbao-0",
-    title: "another pod of the same name",
+    title: "a pod was replaced by one of the same name",
     move: (fixture) => fixture.patch(`${NS}/pods/openbao-0`, { metadata: { uid: "another" } }),
   },
   {
     fact: "HelmRelease",
-    title: "a new generation of the HelmRelease",
+    title: "the HelmRelease has a new generation",
     move: (fixture) => fixture.patch(RELEASE, { spec: { values: { server: { logLevel: "debug" } } } }),
   },
   {
     fact: "key Secret",
-    title: "a key Secret that was written",
+    title: "the key Secret was modified",
     move: (fixture) => fixture.patch(SECRET, { metadata: { labels: { a: "b" } } }),
   },
   {
     fact: "StatefulSet",
-    title: "another image",
+    title: "the StatefulSet has another image",
     move: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         spec: { template: { spec: { containers: [{ name: "openbao", image: "x/openbao:2.4.9" }] } } },
@@ -53,33 +53,33 @@ const MOVES: readonly { fact: string; title: string; move: (fixture: GateFixture
   },
   {
     fact: "server openbao-0",
-    title: "a server that was sealed",
+    title: "the server was sealed",
     move: ({ servers }) => Object.assign(servers["openbao-0"]!.seal, { sealed: true }),
   },
   {
     fact: "server openbao-0",
-    title: "another storage behind the same name (I1)",
+    title: "the server reports another storage type (I1)",
     move: ({ servers }) => Object.assign(servers["openbao-0"]!.seal, { storage_type: "raft" }),
   },
   {
     fact: "claim data-openbao-0",
-    title: "another volume",
+    title: "the data claim has another volume",
     move: (fixture) =>
       fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, { spec: { volumeName: "pv-other" } }),
   },
   {
     fact: "network policies",
-    title: "a policy that was dropped",
+    title: "a NetworkPolicy was deleted",
     move: ({ kube }) => kube.drop(`${POLICIES}/default-deny`),
   },
   {
     fact: "writer infra",
-    title: "a Kustomization that somebody suspended",
+    title: "somebody has suspended the Kustomization",
     move: (fixture) => fixture.patch(OWNER, { spec: { suspend: true } }),
   },
   {
     fact: "journal",
-    title: "another run's step",
+    title: "another run has recorded a step in the journal",
     move: ({ kube }) =>
       kube.put(`${NS}/configmaps/openbao-raft-migration-journal`, {
         data: { x: '{"time":"2026-11-24T09:00:00Z","step":"stop","beat":"act","observed":{}}' },
@@ -87,19 +87,19 @@ const MOVES: readonly { fact: string; title: string; move: (fixture: GateFixture
   },
   {
     fact: "rehearsal",
-    title: "other evidence",
+    title: "the rehearsal evidence has changed",
     move: (fixture) => {
       fixture.rehearsal = { fault: "gone" };
     },
   },
   {
     fact: "check nodes-for-replicas",
-    title: "a check with another verdict",
+    title: "a check has a different verdict",
     move: (fixture) => fixture.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } }),
   },
 ];
 
-describe("an update that is bound to its preview", () => {
+describe("an update that is bound to the plan file of its preview", () => {
   let folder = "";
   let file = "";
   beforeEach(() => {
@@ -112,13 +112,13 @@ describe("an update that is bound to its preview", () => {
   const update = async (fixture: GateFixture, values = {}) =>
     bindPlan(await gateOf(fixture, values), { preview: false, stack: "prod", file });
 
-  it("goes on in the same world", async () => {
+  it("is allowed if nothing has changed since the preview", async () => {
     const fixture = standaloneFixture();
     assert.deepEqual(await preview(fixture), []);
     assert.deepEqual(await update(fixture), []);
   });
 
-  it("goes on where a server that crashes gives another error with each look", async () => {
+  it("is allowed if a crashing server only gives a different error than in the preview", async () => {
     const gate = await gateOf(standaloneFixture());
     const crashing = (why: string): Gate => ({
       ...gate,
@@ -130,7 +130,7 @@ describe("an update that is bound to its preview", () => {
   });
 
   for (const { fact, title, move } of MOVES) {
-    it(`is refused for ${title}, by name and with both values (F64)`, async () => {
+    it(`is refused, with the changed fact and its old and new value, if ${title} (F64)`, async () => {
       const fixture = openPolicy(standaloneFixture());
       await preview(fixture);
       move(fixture);
@@ -143,7 +143,7 @@ describe("an update that is bound to its preview", () => {
     });
   }
 
-  it("is refused a second time, and told that a new preview goes on with a run that was killed (F64)", async () => {
+  it("is refused if an earlier update has used the plan, and is allowed again after a new preview (F64)", async () => {
     const fixture = standaloneFixture();
     await preview(fixture);
     assert.deepEqual(await update(fixture), []);
@@ -154,7 +154,7 @@ describe("an update that is bound to its preview", () => {
     assert.deepEqual(await update(fixture), []);
   });
 
-  it("is refused with a preview of more than a day ago (F64)", async () => {
+  it("is refused if the preview is more than 24 hours old (F64)", async () => {
     const fixture = standaloneFixture();
     const previewedAt = async (takenAt: string) => {
       await preview(fixture);
@@ -167,14 +167,14 @@ describe("an update that is bound to its preview", () => {
     }
   });
 
-  it("is refused for a config that was edited in between (F66)", async () => {
+  it("is refused if the config was edited after the preview (F66)", async () => {
     const fixture = standaloneFixture();
     await preview(fixture);
     const keys = (await update(fixture, { podTimeoutSeconds: 20 })).map((finding) => finding.key);
     assert.deepEqual(keys, ["changed since the preview: config"]);
   });
 
-  it("is refused with the plan of another stage or stack, or with none (F64)", async () => {
+  it("is refused if the plan file is for another stage, unreadable or missing (F64)", async () => {
     const fixture = standaloneFixture();
     await preview(fixture, { stage: "backup" });
     assert.match((await update(fixture))[0]!.found, /stack prod, stage backup/);
@@ -186,27 +186,27 @@ describe("an update that is bound to its preview", () => {
     assert.match((await update(fixture))[0]!.found, /cannot be read/);
   });
 
-  it("writes a file for the user alone, with no secret in it", async () => {
+  it("uses a plan file that only the user can read, and that contains no secret", async () => {
     await preview(standaloneFixture());
     assert.equal(statSync(file).mode & 0o777, 0o600);
     const text = readFileSync(file, "utf8");
     for (const form of [UNSEAL_KEY, ROOT_TOKEN].flatMap(encodingsOf)) assert.ok(!text.includes(form));
   });
 
-  it("is not asked for without the environment's word: plain preview and up judge anew", async () => {
+  it("is not compared with anything if no plan file is named, as in a plain pulumi preview and up", async () => {
     const gate = await gateOf(standaloneFixture());
     assert.deepEqual(bindPlan(gate, { preview: true, stack: "prod", file: "" }), []);
     assert.deepEqual(bindPlan(gate, { preview: false, stack: "prod", file: "" }), []);
   });
 
-  it("tells facts that appear and go", () => {
+  it("lists the facts that have appeared or disappeared since the preview", () => {
     assert.deepEqual(factDifferences({ a: "1", b: "2" }, { b: "2", c: "3" }), [
       { fact: "a", before: "1", now: "absent" },
       { fact: "c", before: "absent", now: "3" },
     ]);
   });
 
-  it("holds short texts only, whatever the cluster says", async () => {
+  it("records only short texts in the plan, even if the cluster returns a very long image name", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, {
       spec: { template: { spec: { containers: [{ name: "openbao", image: "x".repeat(100_000) }] } } },
     });

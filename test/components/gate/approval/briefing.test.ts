@@ -36,8 +36,8 @@ async function briefed(fixture: GateFixture, values: Record<string, unknown>) {
 
 const beforeCutover = () => withJournal(withShares(standaloneFixture()), UNTIL_BACKUP);
 
-describe("what stage says before its question", () => {
-  it("says what is not proven about the next pod, and nothing for an ordinary one", async () => {
+describe("the briefing that the command stage shows before it asks for approval", () => {
+  it("says what could not be proven about the start of the server's next pod, and omits that for an ordinary pod", async () => {
     const stage = "cutover";
     assert.doesNotMatch(await briefed(beforeCutover(), { stage }), /Not proven/);
     const initContainers = [{ name: "prepare", envFrom: [{ secretRef: { name: "login" } }] }];
@@ -57,7 +57,7 @@ describe("what stage says before its question", () => {
   });
 
   for (const state of UNWATCHED)
-    it(`does not ask to stop a server whose stop no run has recorded (${state})`, async () => {
+    it(`says that the cutover continues, and does not ask to stop the server, if its pod restarted after a run died in step stop (${state})`, async () => {
       const text = await briefed(unwatchedCutover(state), { stage: "cutover", replicas: 1 });
       assert.match(
         text,
@@ -65,7 +65,7 @@ describe("what stage says before its question", () => {
       );
     });
 
-  it("names the stop, the outage, the rounds of key shares and the way back", async () => {
+  it("describes the stop, the outage, the unseal rounds and the rollback before a cutover with key holders", async () => {
     assert.equal(
       await briefed(beforeCutover(), { stage: "cutover", unseal: "people" }),
       "Stage cutover stops openbao-0, and copies all its data to Raft." +
@@ -83,7 +83,7 @@ describe("what stage says before its question", () => {
     ["4", 30],
     ["100m", 39],
   ] as const)
-    it(`estimates the outage from the trial's times, with the CPU limit ${cpu}`, async () => {
+    it(`estimates the outage from the times of the trial migration, if the server's CPU limit is ${cpu}`, async () => {
       const fixture = withJournal(standaloneFixture(), [...UNTIL_BACKUP, ["trial", "done", TIMES]]);
       const containers = [{ name: "openbao", resources: { limits: { cpu } } }];
       fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
@@ -116,7 +116,7 @@ describe("what stage says before its question", () => {
     ["secret", "OnDelete", "9 s (including 2 s for this machine's distance from the cluster)"],
     ["secret", "RollingUpdate", "19 s (including 12 s for this machine's distance from the cluster)"],
   ] as const)
-    it(`counts the round trips in the outage with unseal ${unseal} and ${type}`, async () => {
+    it(`adds this machine's network round trips to the outage where they matter, with unseal ${unseal} and update strategy ${type}`, async () => {
       const fixture = beforeCutover();
       Object.assign(fixture.kube, { roundTripMs: 200 }).patch(STATEFUL_SET, {
         spec: { updateStrategy: { type } },
@@ -129,14 +129,14 @@ describe("what stage says before its question", () => {
     ["until bao status; do sleep 5; done", "12 s (including 5 s in which your postStart hook sleeps)"],
     ["/scripts/unseal.sh", "7 s (plus the time of your postStart hook)"],
   ] as const)
-    it(`counts the postStart hook "${script}" in the outage`, async () => {
+    it(`includes the postStart hook "${script}" in the estimate of the outage`, async () => {
       const fixture = beforeCutover();
       fixture.patch(STATEFUL_SET, hooked(script));
       const text = await briefed(fixture, { stage: "cutover" });
       assert.ok(text.includes(`Outage about ${outage} on a local disk`), text);
     });
 
-  it("counts the user's init containers in the outage, but neither a sidecar nor an earlier copy", async () => {
+  it("adds the time of the user's init containers to the outage, but not that of a sidecar or of an earlier copy-to-raft container", async () => {
     const startedAt = "2026-11-01T00:00:00Z";
     const ran = (name: string, seconds: number) => ({
       name,
@@ -171,7 +171,7 @@ describe("what stage says before its question", () => {
     assert.match(await grown(3, 3), /^Stage land has already passed/);
   });
 
-  it("names each stage that a config further ahead runs, and that land has no way back", async () => {
+  it("names every remaining stage if the target is stage land, and says that no rollback is possible afterwards", async () => {
     const text = await briefed(beforeCutover(), { stage: "land" });
     assert.match(
       text,
@@ -179,7 +179,7 @@ describe("what stage says before its question", () => {
     );
   });
 
-  it("expects no outage and no key share once people have unsealed Raft", async () => {
+  it("announces no outage and no unseal round for the rest of a cutover in which the key holders have already unsealed Raft", async () => {
     const fixture = withJournal(
       withShares(standaloneFixture(), "openbao-0", { storage_type: "raft" }),
       UNTIL_UNSEAL,
@@ -190,17 +190,17 @@ describe("what stage says before its question", () => {
     );
   });
 
-  it("announces no stop and no loss where the server is back on file storage", async () => {
+  it("says that a rollback does not stop the server if it already runs on file storage again", async () => {
     const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), { rollback: true });
     assert.match(text, /runs on file storage, and is not stopped. Roll back the migration of$/);
   });
 
-  it("says of the other ways back that nothing is lost", async () => {
+  it("says that nothing is lost in the rollback modes keep-writes and one-node", async () => {
     for (const rollback of ["keep-writes", "one-node"])
       assert.match(await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback }), /Lost nothing/);
   });
 
-  it("estimates a rollback's outage from its own trial, and until that has run from the cutover's", async () => {
+  it("estimates a rollback's outage from the rollback's own trial, or from the cutover's trial until that has run", async () => {
     const measured = [
       ...UNTIL_UNSEAL,
       ["file-copy", "done", { entries: 9 }],
@@ -218,7 +218,7 @@ describe("what stage says before its question", () => {
     );
   });
 
-  it("calls a rollback by its name, with what it loses", async () => {
+  it("says which writes are lost in a rollback that discards them, and asks whether to discard them", async () => {
     const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: true });
     assert.match(
       text,
@@ -226,7 +226,7 @@ describe("what stage says before its question", () => {
     );
   });
 
-  it("says what the failover test can cost clients, only if it spares key holders the restarts", async () => {
+  it("mentions the failover test only if key holders unseal the servers and there are several replicas", async () => {
     const says = async (values: Record<string, unknown>) => {
       const config = configOf(values);
       return briefingOf(await beforeCutover().readState(config), config)
@@ -258,7 +258,7 @@ describe("what stage says before its question", () => {
     '# token = "CANARY"',
     'seal "pkcs11" {\n  pin = 7391 # CANARY\n}',
   ])
-    it(`hides the credential of ${JSON.stringify(credential)}`, () => {
+    it(`hides the credential in the diff of a server config that contains ${JSON.stringify(credential)}`, () => {
       const text = configDiff(
         'storage "file" {}',
         `${credential}\nstorage "raft" {\n  path = "/data"\n}`,
@@ -267,7 +267,7 @@ describe("what stage says before its question", () => {
       assert.match(text, /\(hidden\)[^]*\+ storage "raft" \{\n {2}\+ {3}path = "\/data"/);
     });
 
-  it("hides a credential in a config that is JSON", () => {
+  it("hides a credential in the diff of a server config in JSON", () => {
     const after = { seal: { transit: { token: "CANARY" } }, storage: { raft: {} } };
     assert.doesNotMatch(
       [...configDiff({}, after), ...configDiff("{}", JSON.stringify(after))].join("\n"),
@@ -276,11 +276,11 @@ describe("what stage says before its question", () => {
   });
 });
 
-describe("what stage says before its question if the user applies the values", () => {
+describe("the briefing that the command stage shows before it asks for approval, with delivery external,", () => {
   const LAND = { stage: "land", delivery: "external" };
   const source = () => withJournal(externalSource(), UNTIL_BACKUP);
 
-  it("names the commits and the automatic sync under Argo CD", async () => {
+  it("says when the user must commit values, and that Argo CD's automatic sync will be switched off", async () => {
     const fixture = source();
     fixture.kube.put(APPLICATION, application({ automated: { selfHeal: true } }));
     const text = await briefed(fixture, LAND);
@@ -288,18 +288,18 @@ describe("what stage says before its question if the user applies the values", (
     assert.match(text, /Argo CD the automatic sync of argocd\/openbao is switched off/);
   });
 
-  it("promises no values from stage land, and names no Argo CD where there is none", async () => {
+  it("mentions neither values to keep from stage land nor Argo CD, if there is no Argo CD", async () => {
     assert.doesNotMatch(await briefed(source(), LAND), /values to keep|Argo CD/);
   });
 
-  it("says that a rollback needs the old values, too", async () => {
+  it("says that the user must apply the old Helm values in a rollback", async () => {
     assert.match(
       await briefed(withRaftValues(source()), { ...LAND, rollback: "keep-writes" }),
       /Your part .*old Helm values/,
     );
   });
 
-  it("shows one replica before all of them", async () => {
+  it("shows that the replica count is 1 in stage cutover, and 3 afterwards", async () => {
     const [fixture, config] = [source(), configOf(LAND)];
     const lines = await readChanges(fixture.kube, await fixture.readState(config), config);
     assert.ok(

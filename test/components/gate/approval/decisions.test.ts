@@ -34,8 +34,8 @@ async function asked(fixture: GateFixture, values?: Record<string, unknown>): Pr
   return decisionsOf(await gateOf(fixture, values)).map(({ id }) => id);
 }
 
-describe("the decisions of a preview", () => {
-  it("remove every finding of the typical installation", async () => {
+describe("the decisions that a preview offers to the user", () => {
+  it("resolve every blocking finding of a typical installation: too few nodes, reclaim policy Delete and no rehearsal", async () => {
     const fixture = withPolicy(cordoned(standaloneFixture(), 1, 2), "Delete");
     const [one, volume, rehearsal, ...more] = decisionsOf(await gateOf(fixture));
     assert.match(one!.text, /no room for 3 servers: 1 of 3 nodes can run a server/);
@@ -59,7 +59,7 @@ describe("the decisions of a preview", () => {
     assert.deepEqual([blocks(after.report), decisionsOf(after)], [false, []]);
   });
 
-  it("keep the waivers that the config has", async () => {
+  it("add a waiver after the config's existing waivers, instead of replacing them", async () => {
     const waivers = [{ check: "plaintext-listener", reason: "The mesh encrypts", expires: "2020-01-01" }];
     const [decision] = decisionsOf(await gateOf(standaloneFixture(), { waivers }));
     assert.match(
@@ -68,29 +68,29 @@ describe("the decisions of a preview", () => {
     );
   });
 
-  it("do not offer one node if not even that fits, or if the server is on Raft already", async () => {
+  it("do not include a migration to one node if no node can run a server, or if the server is already on Raft", async () => {
     assert.ok(!(await asked(cordoned(standaloneFixture(), 0, 1, 2))).includes("one-node"));
     assert.ok(!(await asked(raftFixture(), { replicas: 5 })).includes("one-node"));
   });
 
-  it("leave the volume alone until a run includes the cutover", async () => {
+  it("do not include retaining the volume until a run includes the cutover", async () => {
     assert.deepEqual(await asked(withPolicy(standaloneFixture(), "Delete"), { stage: "backup" }), [
       "no-rehearsal",
     ]);
   });
 
-  it("offer no rehearsal of a delivery that cannot work", async () => {
+  it("do not include the question about a rehearsal if the configured delivery does not fit the cluster", async () => {
     assert.deepEqual(await asked(standaloneFixture(), { delivery: "flux" }), ["no-rehearsal"]);
     assert.deepEqual(await asked(standaloneFixture(), { delivery: "helm" }), []);
   });
 
-  it("are not asked while the cluster cannot be read", async () => {
+  it("are empty while the cluster cannot be read", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("*", /./, 0, "NoAnswer");
     assert.deepEqual(await asked(fixture), []);
   });
 
-  it("are not asked while the server is unhealthy", async () => {
+  it("are empty while the server is unhealthy", async () => {
     const fixture = withPolicy(standaloneFixture(), "Delete");
     fixture.kube.drop("/api/v1/namespaces/openbao/pods/openbao-0");
     assert.deepEqual(await asked(fixture), []);

@@ -22,12 +22,12 @@ async function rowsOf(fixture: GateFixture, loginSeconds = 86_400): Promise<stri
   return (await outageNeeds(kube, await fixture.readState(asked), asked)).join(" ").replace(/\s+/g, " ");
 }
 
-describe("what the question before an outage says that the user will lack", () => {
-  it("is nothing with a lasting login and no route", async () => {
+describe("the list of what the user cannot rely on during the outage", () => {
+  it("is empty if the Kubernetes login lasts long enough and there is no Ingress", async () => {
     assert.equal(await rowsOf(standaloneFixture()), "");
   });
 
-  it("names a login that expires soon", async () => {
+  it("names a Kubernetes login that expires soon", async () => {
     assert.match(await rowsOf(standaloneFixture(), 330), /Login your Kubernetes login expires within 6 min/);
   });
 
@@ -35,7 +35,7 @@ describe("what the question before an outage says that the user will lack", () =
     ["will lead", standaloneFixture, "openbao"],
     ["leads", raftFixture, "openbao-active"],
   ] as const)
-    it(`names an Ingress that ${when} only to the active node`, async () => {
+    it(`names an Ingress that ${when} only to the active node, and so cannot reach a sealed server`, async () => {
       const fixture = fixtureOf();
       fixture.kube.put(INGRESS, { spec: { defaultBackend: { service: { name } } } });
       assert.match(await rowsOf(fixture), /Ingress openbao cannot reach a sealed server,/);

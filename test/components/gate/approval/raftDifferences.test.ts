@@ -33,8 +33,8 @@ async function preview(fixture: GateFixture, more: object = {}) {
   };
 }
 
-describe("the list of what Raft changes for this store", () => {
-  it("is the same in the preview, in JSON and at the question before the outage, with the line, its reason and its price", async () => {
+describe("the list of what behaves differently on Raft", () => {
+  it("explains disable_cache for a transit mount, and is the same in the preview, in JSON and in the question before the outage", async () => {
     const { config, report, state, differences, changes } = await preview(
       withTransitMount(standaloneFixture()),
     );
@@ -49,18 +49,18 @@ describe("the list of what Raft changes for this store", () => {
   for (const [title, fixture, more] of [
     ["keepCache", standaloneFixture, { keepCache: true }],
     [
-      "the user's own setting",
+      "the user's own disable_cache = false",
       () => withSecondFile(standaloneFixture(), "2.4.0", "disable_cache = false"),
       {},
     ],
   ] as const)
-    it(`names the risk that remains with ${title}`, async () => {
+    it(`names the risk for a transit mount if the cache stays on because of ${title}`, async () => {
       const { differences, changes } = await preview(withTransitMount(fixture()), more);
       assert.match(differences[0]!.text, /With the cache on.*The cure is/);
       assert.doesNotMatch(changes, /disable_cache/);
     });
 
-  it("has at most three items for KV secrets and Kubernetes auth, from the first preview on", async () => {
+  it("has three items, and blocks nothing, in the first preview of a store with KV mounts and Kubernetes auth", async () => {
     const fixture = standaloneFixture();
     const kv = { type: "kv", options: { version: "2" } };
     fixture.servers["openbao-0"]!.data = {
@@ -79,7 +79,7 @@ describe("the list of what Raft changes for this store", () => {
   it("is empty after the cutover", async () =>
     assert.deepEqual((await preview(withTransitMount(raftFixture()))).differences, []));
 
-  it("comes from the journal if the mounts cannot be read, and is otherwise not known", async () => {
+  it("comes from the journal if the mounts cannot be read, and is reported as unknown if the journal lacks them too", async () => {
     const unread = async (fixture: GateFixture) => ({
       ...(await fixture.readState()),
       affectedMounts: notKnown("too slow"),

@@ -28,7 +28,7 @@ const flat = (lines: readonly string[] = []): string => lines.join(" ").replace(
 describe("the screen of a preview in a multi-stage run", () => {
   keepEnvironment(FINAL_STAGE_VARIABLE);
 
-  it("describes all stages at the start, and announces the second question", async () => {
+  it("describes all stages at the start, and announces that the user is asked again before the outage", async () => {
     const screen = await screenIn(standaloneFixture(), { stage: "network" });
     assert.match(flat(screen.findings), /Nothing stops stages network to verify\./);
     assert.match(flat(screen.changes), /server\.ha\.replicas: .* -> 3/);
@@ -42,7 +42,7 @@ describe("the screen of a preview in a multi-stage run", () => {
     );
   });
 
-  it("has the counted entries before the outage, and the same subject until the config changes", async () => {
+  it("shows the counted storage entries before the outage, and keeps the subject of the approval unless the config changes", async () => {
     const first = await screenIn(standaloneFixture(), { stage: "network" });
     const fixture = withJournal(standaloneFixture(), UNTIL_BACKUP);
     const second = await screenIn(fixture, { stage: "cutover" });
@@ -57,7 +57,7 @@ describe("the screen of a preview in a multi-stage run", () => {
     assert.match(flat(alone.briefing), /again while stage verify restarts the only node/);
   });
 
-  it("blocks the first stage for a finding of a later one, but only if the multi-stage run reaches that stage", async () => {
+  it("blocks the first stage because of a later stage's finding, but only if the run includes that later stage", async () => {
     const fixture = standaloneFixture();
     fixture.patch("/api/v1/persistentvolumes/pv-data-0", {
       spec: { persistentVolumeReclaimPolicy: "Delete" },

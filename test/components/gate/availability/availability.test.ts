@@ -27,8 +27,8 @@ async function statusIn(fixture: GateFixture, values: Record<string, unknown> = 
   return { ...JSON.parse(statusJson(status)), text: statusLines(status).join(" ") };
 }
 
-describe("the availability in the status, without a token", () => {
-  it("lets one of three servers fail, and reads no Secret", async () => {
+describe("the status command's report on availability, without a token,", () => {
+  it("says that one of three healthy servers may fail, and reads no Secret", async () => {
     const fixture = landed(false);
     const { text, availability } = await statusIn(fixture);
     assert.match(
@@ -42,11 +42,11 @@ describe("the availability in the status, without a token", () => {
   for (const [what, plant] of Object.entries<(fixture: GateFixture) => unknown>({
     "is sealed": sealFollower,
     "does not answer": ({ servers }) => (servers["openbao-2"]!.up = false),
-    "has another store": ({ servers }) => (servers["openbao-2"]!.seal["cluster_id"] = "other"),
-    "was scaled away": (fixture) =>
+    "belongs to another cluster": ({ servers }) => (servers["openbao-2"]!.seal["cluster_id"] = "other"),
+    "was removed by scaling down": (fixture) =>
       fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } }).kube.drop(`${NS}/pods/openbao-2`),
   }))
-    it(`lets none fail while a follower ${what}`, async () => {
+    it(`says that no more server may fail while a follower ${what}`, async () => {
       const fixture = landed(false);
       plant(fixture);
       const { text, clients } = await statusIn(fixture);
@@ -57,7 +57,7 @@ describe("the availability in the status, without a token", () => {
       assert.equal(clients.served, true);
     });
 
-  it("names the Services that lead to a sealed server, the values, and the command unseal", async () => {
+  it("names the Services that send clients to a sealed server, the Helm values that prevent it, and the command unseal", async () => {
     const { text, availability } = await statusIn(sealFollower(landed(true)));
     const pods = ["openbao-0", "openbao-1", "openbao-2"];
     assert.deepEqual(availability.services, [
@@ -77,14 +77,14 @@ describe("the availability in the status, without a token", () => {
     assert.match(text, /Requests FAIL now: Service openbao-active has no ready pod/);
   });
 
-  it("sees a former leader that hangs behind the active Service", async () => {
+  it("says that the active Service still sends clients to a former leader that hangs", async () => {
     const hung = { ...NOT_READY, metadata: { labels: { "openbao-active": "true" } } };
     const fixture = landed(true).patch(`${NS}/pods/openbao-1`, hung);
     fixture.servers["openbao-1"]!.up = false;
     assert.match((await statusIn(fixture)).text, /Service openbao-active sends some to openbao-1/);
   });
 
-  it("advises only the probe and a restart if a sealed server is ready", async () => {
+  it("advises only a stricter readiness probe and a restart if a sealed server's pod is Ready", async () => {
     const { text, availability } = await statusIn(sealed(landed(false, WEAK_PROBE), "openbao-2"));
     assert.match(text, /Service openbao sends some to openbao-2/);
     assert.match(
@@ -97,7 +97,7 @@ describe("the availability in the status, without a token", () => {
     value: () => landed(true),
     probe: () => landed(false, WEAK_PROBE),
   }))
-    it(`does not advise a ${cause} that would cut an unsealer off`, async () => {
+    it(`does not advise to change the ${cause} if an unsealer could then no longer reach sealed servers through the Service`, async () => {
       const fixture = make();
       const containers = [
         { name: "u", command: ["sh", "-c", "bao operator unseal -address=http://openbao:8200 $KEY"] },
@@ -110,13 +110,13 @@ describe("the availability in the status, without a token", () => {
       assert.doesNotMatch(fix, /publishNotReady|path:/);
     });
 
-  it("advises no value while the config keeps the Services for an unsealer that cannot be found", async () =>
+  it("advises no Helm value if the config key keepServices is set", async () =>
     assert.match(
       (await statusIn(landed(true), { keepServices: true })).availability.fix,
       /^[^:]*keepServices[^:]*$/,
     ));
 
-  it("advises no change before stage land, and counts nothing before the followers vote", async () => {
+  it("advises no change before stage land, and is absent before the followers are voters", async () => {
     assert.equal(
       (await statusIn(withServices(raftFixtureAfter("verify"), true))).availability.fix,
       undefined,

@@ -18,7 +18,7 @@ import { withSecondFile } from "../checks/planted/clientHazards";
 
 const LINE = "disable_standby_reads = true";
 
-/** A cluster on this version, with these lines in its config. */
+/** Returns a cluster that runs the version `tag`, with the lines `more` in its server config. */
 function cluster(tag: string, more = "", stage: "land" | "verify" = "land"): GateFixture {
   const fixture = rendered(raftFixtureAfter(stage), { storage: "raft", tag, more });
   for (const { seal } of Object.values(fixture.servers)) seal["version"] = tag;
@@ -36,8 +36,8 @@ async function statusIn(fixture: GateFixture, values: Record<string, unknown> = 
   return { status, text, json: JSON.parse(statusJson(status)).staleReads };
 }
 
-describe("what the status says about reads on standbys (F112)", () => {
-  it("says that clients get old data, and prints the line and the command restart", async () => {
+describe("the status command's warning about stale reads on standbys (F112)", () => {
+  it("says that clients can get old data on OpenBao 2.6, and prints the missing config line and the command restart", async () => {
     const { status, text, json } = await statusIn(cluster("2.6.2"));
     assert.match(text, /Clients can get OLD DATA from a standby, because the server config lacks/);
     assert.ok(statusLines(status).includes(`  ${LINE}`));
@@ -45,13 +45,13 @@ describe("what the status says about reads on standbys (F112)", () => {
     assert.deepEqual([json.affectsClients, status.clients.served], [true, true]);
   });
 
-  it("says what an upgrade will bring, and asks for no restart, on OpenBao 2.4", async () => {
+  it("says on OpenBao 2.4 that the risk begins with an upgrade, and asks for no restart", async () => {
     const { text, json } = await statusIn(cluster("2.4.0"));
     assert.match(text, /Once OpenBao is upgraded to 2\.5 or newer, clients can get old data/);
     assert.deepEqual([json.affectsClients, json.fix.includes("npm run restart")], [false, false]);
   });
 
-  it("says what more servers will bring, for a single one", async () => {
+  it("says for a single server that the risk begins once there are more servers", async () => {
     const fixture = cluster("2.6.2").patch(STATEFUL_SET, { spec: { replicas: 1 } });
     assert.match((await statusIn(fixture, { replicas: 1 })).text, /Once there is more than one server, /);
   });
@@ -62,29 +62,29 @@ describe("what the status says about reads on standbys (F112)", () => {
     [{ git: { checkout: ".", helmRelease: "bao.yaml", branch: "b" } }, /is in bao\.yaml in Git: .* Let Flux/],
     [{ helmRelease: { dependency: "safe" } }, /server\.ha\.raft\.config below safe/],
   ] as const)
-    it(`fits ${JSON.stringify(values)}`, async () => {
+    it(`says where and how to change the Helm values with the config ${JSON.stringify(values)}`, async () => {
       const advice = staleReadsOf(await cluster("2.6.2").readState(), configOf(values));
       assert.match(printed(advice?.fix ?? []).replace(/\s+/g, " "), words);
     });
 
-  it("prints JSON for a config in JSON", async () => {
+  it("prints the setting as JSON if the server config is JSON", async () => {
     const text = JSON.stringify({ storage: { raft: { path: "/openbao/data" } } });
     const data = { "extraconfig-from-values.hcl": text };
     const { json } = await statusIn(cluster("2.6.2").patch(`${NS}/configmaps/openbao-config`, { data }));
     assert.match(json.fix, /\n {2}"disable_standby_reads": true/);
   });
 
-  it("keeps warning until the pods have the changed config", async () => {
+  it("remains after the config was corrected, until the pods have been replaced", async () => {
     const { text } = await statusIn(answeringReads(cluster("2.6.2", LINE)));
     assert.match(text, /OLD DATA from openbao-1, because the pods have not been replaced .* restart -- prod/);
   });
 
-  it("says that OpenBao 2.6 ignores the line with a second config file", async () => {
+  it("says that OpenBao 2.6 ignores disable_standby_reads if there is a second config file", async () => {
     const { text } = await statusIn(withSecondFile(cluster("2.6.2", LINE), "2.6.2"));
     assert.match(text, /ignore disable_standby_reads if .* remove their -config arguments/);
   });
 
-  it("asks for no change of the Helm values before stage land, which ends with the change", async () => {
+  it("asks for no change of the Helm values before stage land, and appears on that stage's last screen", async () => {
     const fixture = cluster("2.6.2", "", "verify");
     assert.match((await statusIn(fixture)).json.fix, /^Do not change the Helm values yet\.[^\n]*$/);
     assert.match(printed(staleReadsOf(await fixture.readState(), configOf(), true)!.fix), new RegExp(LINE));
@@ -95,17 +95,21 @@ describe("what the status says about reads on standbys (F112)", () => {
   });
 
   for (const [title, fixture, values] of [
-    ["the config has the line", () => cluster("2.6.2", LINE), {}],
-    ["OpenBao 2.7 has the line in a second file", () => withSecondFile(cluster("2.7.3"), "2.7.3"), {}],
+    ["the server config has disable_standby_reads = true", () => cluster("2.6.2", LINE), {}],
     [
-      "the user has allowed them",
+      "OpenBao 2.7 has disable_standby_reads in a second config file",
+      () => withSecondFile(cluster("2.7.3"), "2.7.3"),
+      {},
+    ],
+    [
+      "the user has set disable_standby_reads = false",
       () => answeringReads(cluster("2.6.2", "disable_standby_reads = false")),
       {},
     ],
     ["the config key standbyReads is true", () => answeringReads(cluster("2.6.2")), { standbyReads: true }],
     ["the server is on file storage", () => rendered(standaloneFixture()), { stage: "network" }],
   ] as const)
-    it(`says nothing if ${title}`, async () => {
+    it(`is absent if ${title}`, async () => {
       const { json, status } = await statusIn(fixture(), values);
       assert.deepEqual([json, status.diagnosis.state], [undefined, "available"]);
     });

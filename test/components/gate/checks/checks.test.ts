@@ -22,7 +22,10 @@ import { resolveRemedy } from "../../../../components/gate/checks/check";
 import { fluxFacts } from "../../../../components/release/flux/fluxFacts";
 import { printed } from "../../../support/printed";
 
-/** Every check is in reach, those of the checkout apart (gateCheckout, gateKeyCopies and gateGitKey plant them on disk). */
+/**
+ * This config makes every check apply, except those in `onDisk`. Those need a Git checkout, and are tested in
+ * readCheckout.test.ts, sharingChecks.test.ts and keys/gitKeyChecks.
+ */
 const config = configOf({ stage: "verify", backup: { file: "openbao-backup.tar.gz" } });
 const onDisk = [
   "git-checkout",
@@ -35,7 +38,9 @@ const onDisk = [
   "git-key-generation",
   "git-key-sink",
 ];
-/** They warn of what every source of this kind has, or of a config key that the planted hazards leave out. */
+/**
+ * These checks warn about every such installation, or about a config key that the planted hazards leave out.
+ */
 const always = ["backup-off-volume", "snapshot-proved", "plaintext-listener", "weak-seal"];
 
 async function judge(fixture: GateFixture) {
@@ -46,8 +51,8 @@ function reportOn(state: ClusterState, among = checks, settings = config): GateR
   return evaluate({ ok: true, config: settings }, settings, state, among).report;
 }
 
-describe("gate checks", () => {
-  it("let a healthy source pass with nothing to say", async () => {
+describe("the gate", () => {
+  it("has no finding and no warning for a healthy source", async () => {
     const report = await judge(standaloneFixture());
     assert.deepEqual(
       report.rows.filter((row) => !["PASS", "NONE"].includes(row.outcome)).map((row) => row.check.id),
@@ -56,13 +61,13 @@ describe("gate checks", () => {
     assert.equal(blocks(report), false);
   });
 
-  it("let a finished move pass", async () => {
+  it("does not block a cluster that already runs on Raft with three replicas", async () => {
     const report = await judge(raftFixture());
     assert.equal(blocks(report), false);
     assert.equal(report.observed, "replicas");
   });
 
-  it("let one budget of the user's own stand where the values switch the chart's off (I37)", async () => {
+  it("accepts the user's own PodDisruptionBudget if the values disable the chart's (I37)", async () => {
     const fixture = standaloneFixture();
     fixture.patch(RELEASE, {
       spec: { values: { server: { ha: { disruptionBudget: { enabled: false } } } } },
@@ -74,7 +79,7 @@ describe("gate checks", () => {
     assert.deepEqual([row?.outcome, row?.judgement.found], ["PASS", "own"]);
   });
 
-  it("let Services listen on another port than the pods (server.service.port: 443)", async () => {
+  it("accepts a headless Service with another port than the pods have (server.service.port: 443)", async () => {
     const fixture = standaloneFixture();
     fixture.patch(`${NS}/services/openbao-internal`, { spec: { ports: [{ port: 443 }, { port: 8201 }] } });
     const row = (await judge(fixture)).rows.find(({ check }) => check.id === "headless-service");
@@ -82,11 +87,11 @@ describe("gate checks", () => {
   });
 
   for (const [whose, renewTime, written, serverTime, outcome] of [
-    ["this machine's is ten minutes ahead", "08:49:55", "08:49:55", "08:50:01", "FAIL"],
-    ["its holder's is ten minutes behind", "08:49:55", "08:59:55", "09:00:01", "FAIL"],
-    ["its holder's is ten minutes ahead", "09:08:00", "08:58:00", "09:00:01", "PASS"],
+    ["this machine's clock is ten minutes ahead", "08:49:55", "08:49:55", "08:50:01", "FAIL"],
+    ["the holder's clock is ten minutes behind", "08:49:55", "08:59:55", "09:00:01", "FAIL"],
+    ["the holder's clock is ten minutes ahead", "09:08:00", "08:58:00", "09:00:01", "PASS"],
   ] as const)
-    it(`judge another run's Lease by the API server's clock: ${whose} (F60)`, async () => {
+    it(`judges by the API server's clock whether another run's Lease has expired, if ${whose} (F60)`, async () => {
       const fixture = standaloneFixture();
       const on = (time: string) => `2026-11-24T${time}Z`;
       const fieldsV1 = { "f:spec": { "f:renewTime": {} } };
@@ -101,7 +106,7 @@ describe("gate checks", () => {
     });
 
   for (const tag of ["2.4.0-corp1", "v2.4.0-r2"])
-    it(`take a mirror's own tag for the version that runs: ${tag} (I12)`, async () => {
+    it(`accepts a mirror's image tag ${tag} as the running version 2.4.0 (I12)`, async () => {
       const fixture = standaloneFixture();
       fixture.patch(
         STATEFUL_SET,
@@ -113,7 +118,7 @@ describe("gate checks", () => {
         assert.equal(rows.find(({ check }) => check.id === id)?.outcome, "PASS", id);
     });
 
-  it("say which Kustomization is suspended, and which are only told to leave it alone (I38)", async () => {
+  it("says which Kustomization will be suspended, and which will only be told not to reconcile that Kustomization (I38)", async () => {
     const fixture = standaloneFixture();
     const labels = {
       "kustomize.toolkit.fluxcd.io/name": "flux-system",
@@ -128,7 +133,7 @@ describe("gate checks", () => {
     );
   });
 
-  it("have unique ids in kebab-case, a hazard and a remedy each", () => {
+  it("has a unique id in kebab-case, a hazard and a remedy for each check", () => {
     assert.equal(new Set(checks.map((check) => check.id)).size, checks.length);
     for (const check of checks) {
       assert.match(check.id, /^[a-z]+(-[a-z0-9]+)*$/);
@@ -137,7 +142,7 @@ describe("gate checks", () => {
     }
   });
 
-  it("send nobody to move or rename a HelmRelease: Flux would uninstall the live server (I1)", () => {
+  it("never advises to move, rename or delete a HelmRelease, because Flux would uninstall the server (I1)", () => {
     const { remedy } = fluxFacts.fits({ flux: "other/vault" }, config);
     assert.match(
       JSON.stringify(remedy),
@@ -151,13 +156,13 @@ describe("gate checks", () => {
     assert.deepEqual(urging, []);
   });
 
-  it("have a planted hazard each that goes through without it", () => {
+  it("is tested with at least one planted hazard for each check", () => {
     const planted = new Set([
       ...plantedHazards.filter((one) => one.beside !== "all").map((one) => one.check),
       ...onDisk,
     ]);
     assert.deepEqual(
-      // Those of a rollback are planted in gateRollback.test.ts.
+      // The hazards for the checks of a rollback are planted in rollback/rollbackChecks/rollback.test.ts.
       checks
         .filter((check) => check.stage !== "rollback")
         .map((check) => check.id)
@@ -173,10 +178,10 @@ describe("gate checks", () => {
       ...hazard.config,
     });
     let taken: Promise<ClusterState> | undefined;
-    // Nothing of a snapshot changes: each verdict on the hazard is one on the same look.
+    // The state is frozen, so both tests of a hazard can share one reading of it.
     const look = () => (taken ??= planted(hazard).readState(settings));
 
-    it(`${hazard.check} finds ${hazard.title}`, async () => {
+    it(`uses the check ${hazard.check} to find ${hazard.title}`, async () => {
       const report = reportOn(await look(), checks, settings);
       const row = report.rows.find((one) => one.check.id === hazard.check)!;
       assert.match(row.judgement.found, hazard.found);
@@ -188,11 +193,11 @@ describe("gate checks", () => {
 
     if (hazard.beside === "all") continue;
     const eyes = [hazard.check, ...(hazard.beside ?? [])].sort();
-    it(`without ${eyes.join(", ")}, ${hazard.title} goes through`, async () => {
+    it(`has no other check than ${eyes.join(", ")} that finds ${hazard.title}`, async () => {
       const apart = [...always, ...onDisk].filter((id) => !eyes.includes(id));
       const others = checks.filter((check) => !apart.includes(check.id));
       const seen = reportOn(await look(), others, settings);
-      // Each of them sees it: none is left out for nothing.
+      // Exactly these checks must find the hazard, so that none is removed needlessly below.
       assert.deepEqual(
         complaints(seen)
           .map((line) => line.split(":")[0])

@@ -3,12 +3,12 @@ import { formatReport } from "../../../../components/gate/report";
 import { FakeHelm } from "../../../support/fakes/fakeHelm";
 import { configOf, helmFixture } from "../../../support/fixtures/gateFixture";
 
-describe("gate: what Helm says", () => {
+describe("the check helm-renders-same", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
 
-  it("is told by its exit code alone: a template's error quotes the value it failed on", async () => {
+  it("reports only the exit code of a failed helm command, because Helm's error can quote a secret value", async () => {
     helm.answers({ code: 1, stderr: 'error converting YAML: password: "canary-in-a-value"' });
     const { report } = await helmFixture().gate(configOf({ stage: "cutover", delivery: "helm" }));
     const row = report.rows.find((one) => one.check.id === "helm-renders-same")!;

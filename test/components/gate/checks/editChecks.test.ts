@@ -14,8 +14,8 @@ async function judged(fixture: GateFixture, config: Record<string, unknown>): Pr
   return (await fixture.gate(configOf(config), editChecks)).report.rows[0]!;
 }
 
-describe("check live-edits", () => {
-  it("says what it has not compared if it passes", async () => {
+describe("the check live-edits", () => {
+  it("names the objects that it has not compared in full when it passes", async () => {
     const fixture = helmFixture({ manifest: manifestOf(uiService(), secret) });
     fixture.kube.put(`${NS}/services/openbao-ui`, uiService());
     const { outcome, judgement } = await judged(fixture, { delivery: "helm" });
@@ -25,13 +25,13 @@ describe("check live-edits", () => {
     );
   });
 
-  it("warns, and does not pass, if the user's tool keeps no manifest", async () => {
+  it("warns if the user's deployment tool keeps no manifest to compare the live objects with", async () => {
     const { outcome, judgement } = await judged(externalSource(), { delivery: "external" });
     assert.deepEqual([outcome, judgement.verdict], ["WARN", "unknown"]);
     assert.match(judgement.found, /no manifest to compare the live objects with\. Helm has no record/);
   });
 
-  it("leaves the changes of a failed upgrade to check release-settled, unless that is waived", async () => {
+  it("leaves the changes of a failed upgrade to the check release-settled, unless that check is waived", async () => {
     const fixture = helmFixture({ manifest: manifestOf(uiService()) });
     const upgraded = uiService({ type: "NodePort" });
     fixture.kube

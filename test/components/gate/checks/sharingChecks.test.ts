@@ -50,7 +50,7 @@ async function judge({
   return { shared: shared!, patch: patch! };
 }
 
-/** Three voters, and a journal that ends with this entry of step land-git. */
+/** Returns a cluster with three voters, whose journal ends with this entry of step land-git. */
 function afterLandGit(observed: Record<string, unknown>): GateFixture {
   const fixture = raftFixtureAfter("verify");
   const entry = { time: "2026-11-24T08:59:00.000Z", holder: "me", step: "land-git", beat: "done", observed };
@@ -60,7 +60,7 @@ function afterLandGit(observed: Record<string, unknown>): GateFixture {
 }
 
 describe("the check shared-files (F121)", () => {
-  it("refuses the first preview, names the other overlay, and proposes a patch in this cluster's", async () => {
+  it("fails in the first preview if another overlay reads the HelmRelease's file, and proposes a patch in this cluster's overlay", async () => {
     const { shared } = await judge();
     assert.equal(shared.outcome, "FAIL");
     assert.match(shared.found, /^apps\/base\/release\.yaml is also read by .*apps\/production$/);
@@ -77,7 +77,7 @@ describe("the check shared-files (F121)", () => {
     assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "NONE"]);
   });
 
-  it("proposes the patch of the HelmRelease that the overlay has already", async () => {
+  it("proposes the overlay's existing patch of the HelmRelease, if it has one", async () => {
     const patchOf = (name: string) =>
       stringify({ apiVersion: "helm.toolkit.fluxcd.io/v2", kind: "HelmRelease", metadata: { name } });
     const files = {
@@ -97,12 +97,12 @@ describe("the check shared-files (F121)", () => {
       "apps/staging/openbao/kustomization.yaml": "resources: [../../base]\n",
     };
 
-    it("accepts a new patch in the outer folder", async () => {
+    it("accepts a new patch in the overlay's top folder", async () => {
       const { shared, patch } = await judge({ files, git: { patch: PATCH } });
       assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "PASS"]);
     });
 
-    it("proposes the outer folder's patch, which would override one in the inner folder", async () => {
+    it("proposes the existing patch in the overlay's top folder, which would override a patch in OpenBao's folder", async () => {
       const outer = {
         "apps/staging/kustomization.yaml": "resources: [openbao]\npatches: [{ path: bao.yaml }]\n",
         "apps/staging/bao.yaml":
@@ -134,7 +134,7 @@ describe("the check shared-files (F121)", () => {
     });
   });
 
-  it("names the other files that are shared, each with a place of its own", async () => {
+  it("also names the shared files of the network policy, the replica floor and the variables, with a remedy for each", async () => {
     const files = {
       "apps/base/kustomization.yaml": "resources: [release.yaml, floor.yaml, variables.yaml]\n",
       "apps/base/floor.yaml": "kind: ClusterPolicy\n",
@@ -157,7 +157,7 @@ describe("the check shared-files (F121)", () => {
     assert.match(shared.remedy, /config rm .*git\.variables/);
   });
 
-  it("leaves out the replica floor of a migration to one node, which does not edit it", async () => {
+  it("ignores a shared replica floor file in a migration to one node, which does not edit it", async () => {
     const files = {
       "apps/base/kustomization.yaml": "resources: [release.yaml, floor.yaml]\n",
       "apps/base/floor.yaml": "{}\n",
@@ -166,7 +166,7 @@ describe("the check shared-files (F121)", () => {
     assert.equal((await judge({ files, git, config: { replicas: 1 } })).shared.outcome, "PASS");
   });
 
-  it("names both overlays with plain Helm, where nothing shows which is this cluster's", async () => {
+  it("names both overlays that read a values file with plain Helm, where nothing shows which belongs to this cluster", async () => {
     const files = {
       "apps/base/kustomization.yaml": "configMapGenerator: [{ name: values, files: [values.yaml] }]\n",
       "apps/base/values.yaml": "{}\n",
@@ -180,7 +180,7 @@ describe("the check shared-files (F121)", () => {
     );
   });
 
-  it("asks a user of Argo CD for a values file of this cluster's own", async () => {
+  it("asks for a values file of this cluster's own if two Argo CD Applications read the same one", async () => {
     const application = (name: string) =>
       stringify({
         apiVersion: "argoproj.io/v1alpha1",
@@ -205,7 +205,7 @@ describe("the check shared-files (F121)", () => {
     assert.equal((await judge({ config: { waivers: [WAIVER] } })).shared.outcome, "WAIVED");
   });
 
-  it("lets a migration that is past the cutover go on, and blocks only stage land", async () => {
+  it("blocks only stage land if the migration is already past the cutover", async () => {
     const outcomeOf = async (stage: string) =>
       (await judge({ fixture: raftFixtureAfter("cutover"), config: { stage } })).shared.outcome;
     assert.deepEqual([await outcomeOf("verify"), await outcomeOf("land")], ["WARN", "FAIL"]);
@@ -214,8 +214,16 @@ describe("the check shared-files (F121)", () => {
   for (const [title, observed, outcome] of [
     ["only warns if release 1.4.0 has made the commits, which wait for their merge", { branch: "b" }, "WARN"],
     ["only warns if the shared file has been committed already", { branch: "b", files: [BASE] }, "WARN"],
-    ["blocks if the earlier commits went to a patch", { branch: "b", files: [PATCH] }, "FAIL"],
-    ["blocks if the earlier run had no checkout", { values: "on the screen" }, "FAIL"],
+    [
+      "blocks if an earlier run committed to a patch, and this run would edit the shared file",
+      { branch: "b", files: [PATCH] },
+      "FAIL",
+    ],
+    [
+      "blocks if an earlier run of stage land had no checkout, and only printed the values",
+      { values: "on the screen" },
+      "FAIL",
+    ],
   ] as const) {
     it(title, async () => {
       const { shared } = await judge({ fixture: afterLandGit(observed), config: { stage: "land" } });
@@ -286,7 +294,7 @@ describe("the check patch-applied (F69)", () => {
     assert.equal((await judge({ git: { patch: PATCH }, path: "./apps/base" })).patch.outcome, "FAIL");
   });
 
-  it("refuses a patch whose nearest kustomization does not have the HelmRelease", async () => {
+  it("refuses a patch whose nearest kustomization does not include the HelmRelease", async () => {
     const files = {
       "apps/staging/kustomization.yaml": "resources: [../base, extra]\n",
       "apps/staging/extra/kustomization.yaml": "resources: []\n",

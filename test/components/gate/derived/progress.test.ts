@@ -19,7 +19,7 @@ const RAFT = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
 const PAUSED = { metadata: { annotations: { "openbao-raft-migration/paused": "me" } } };
 const done = (step: string) => [[step, "act"] as const, [step, "done"] as const];
 
-/** One node on Raft, in the middle of the cutover. */
+/** Returns a cluster with one node on Raft, in the middle of the cutover. */
 function oneNode(): GateFixture {
   const fixture = raftFixture();
   fixture.patch(STATEFUL_SET, { spec: { replicas: 1 } });
@@ -39,8 +39,8 @@ async function rows(fixture: GateFixture, values: Record<string, unknown>) {
   return row;
 }
 
-describe("the gate lets a run that died be followed by one that goes on (F1)", () => {
-  it("between roll and unseal-0, with the last stage asked for: that step unseals the server", async () => {
+describe("the gate of a run that follows an interrupted run (F1)", () => {
+  it("accepts a sealed server between the steps roll and unseal-0, even if the target is stage verify", async () => {
     const fixture = oneNode();
     Object.assign(fixture.servers["openbao-0"]!, { health: 503, isLeader: false });
     fixture.servers["openbao-0"]!.seal["sealed"] = true;
@@ -49,7 +49,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     for (const check of ["servers-unsealed", "raft-node-id"]) assert.match(row(check), /^(NONE|PASS)/, check);
   });
 
-  it("with the server down, on a volume that goes with its claim: the cutover has begun, waived or not", async () => {
+  it("skips the check for reclaim policy Delete once the cutover has stopped the server", async () => {
     const fixture = standaloneFixture()
       .patch(STATEFUL_SET, { spec: { replicas: 0 } })
       .patch(RELEASE, PAUSED);
@@ -61,7 +61,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     assert.match((await rows(fixture, { stage: "cutover" }))("reclaim-policy"), /^NONE the cutover/);
   });
 
-  it("with the server down, whatever a later stage lacks: nothing keeps it down but what the cutover needs (I42)", async () => {
+  it("stops blocking on the findings of later stages once the cutover has stopped the server (I42)", async () => {
     const paused = standaloneFixture().patch(RELEASE, PAUSED);
     const drained = paused.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
     drained.kube.drop(`${NS}/services/openbao-internal`);
@@ -75,7 +75,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     assert.deepEqual(await later(), ["NONE", "LATER"]);
   });
 
-  it("after the flip, where the values name no standalone config: the chart's default is rendered no more", async () => {
+  it("skips the check of the standalone config, and uses the live Raft config, once the values have been switched to Raft", async () => {
     const fixture = oneNode();
     fixture.kube.drop(`${NS}/pods/openbao-0`);
     fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
@@ -93,7 +93,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     assert.equal(live.raftConfig, RAFT);
   });
 
-  it("after the landing with another Pulumi state: Git's Raft config counts, not the one of the cutover (I1)", async () => {
+  it("uses the HelmRelease's present Raft config after stage land, instead of the config of the cutover (I1)", async () => {
     const fixture = raftFixture();
     const changed = `${RAFT}\ntelemetry { disable_hostname = true }`;
     fixture.patch(RELEASE, { spec: { values: { server: { ha: { raft: { config: changed } } } } } });
@@ -105,7 +105,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     assert.notEqual((await read("flip")).raftConfig, changed);
   });
 
-  it("with a voter of two that was restarted and is sealed: its step unseals it", async () => {
+  it("skips the check of the token if one of two voters has restarted and is sealed, so that there is no leader", async () => {
     const fixture = raftFixture();
     fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } });
     fixture.kube.drop(`${NS}/pods/openbao-2`);
@@ -123,7 +123,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
     );
   });
 
-  it("to stage network, which opens the ports again that somebody has closed", async () => {
+  it("lets stage network run to reopen Raft's ports that somebody has closed, but blocks stage verify", async () => {
     const fixture = raftFixture();
     fixture.kube.drop(`${POLICIES}/openbao-raft`);
     assert.match((await rows(fixture, { stage: "network" }))("raft-ports"), /^NONE/);
@@ -132,7 +132,7 @@ describe("the gate lets a run that died be followed by one that goes on (F1)", (
   });
 });
 
-describe("the gate sends nobody to delete a volume that holds data (I33)", () => {
+describe("the check raft-leftovers does not advise to delete a follower's volume (I33)", () => {
   const scaledDown = (...entries: readonly (readonly [step: string, kind: string])[]) => {
     const fixture = raftFixture();
     fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
@@ -143,20 +143,20 @@ describe("the gate sends nobody to delete a volume that holds data (I33)", () =>
   const leftovers = async (fixture: GateFixture, more = {}) =>
     (await rows(fixture, { stage: "replicas", ...more }))("raft-leftovers");
 
-  it("of a follower that was there before its step came", async () =>
+  it("if the journal shows that the follower already existed before its step ran", async () =>
     assert.match(
       await leftovers(scaledDown(["follower-1", "found"], ["follower-2", "found"])),
       /Do not delete them/,
     ));
 
-  it("of a move that is being taken back: only the rollback's end leads on (F68)", async () => {
+  it("while a rollback is unfinished (F68)", async () => {
     const entries = [
       ...["follower-1", "follower-2", "rollback-begin", "rollback-stop", "rollback-swap"].flatMap(done),
     ];
     assert.match(await leftovers(scaledDown(...entries)), /^NONE a rollback has to end first/);
   });
 
-  it("of a source with three nodes on Raft, in the middle of its cutover", async () => {
+  it("in the middle of the cutover of a source that has three nodes on Raft", async () => {
     const fixture = scaledDown(["stop", "act"], ["stop", "done"]);
     fixture.patch(RELEASE, PAUSED);
     const reseed = { carry: "reseed", reseed: { jobs: [{ name: "vault-config" }], discard: ["secret/"] } };
@@ -165,14 +165,14 @@ describe("the gate sends nobody to delete a volume that holds data (I33)", () =>
   });
 });
 
-describe("the gate of a rollback where the source was on Raft already (F67)", () => {
+describe("the gate of a rollback, if the source was already on Raft (F67),", () => {
   const rowsOf = (rollback: unknown, ...later: [string, string][]) => {
     const fixture = raftFixture();
     fixture.kube.put(JOURNAL, journalOf(["pause", "done"], ["follower-1", "done"], ...later));
     return rows(fixture, { stage: "replicas", carry: "none", rollback });
   };
 
-  it("allows the rollback to one node until the migration has landed", async () => {
+  it("allows the rollback to one node only until stage land", async () => {
     assert.match((await rowsOf("one-node"))("rollback-not-landed"), /^PASS/);
     assert.match((await rowsOf("one-node", ["resume", "done"]))("rollback-not-landed"), /^FAIL/);
   });
@@ -185,8 +185,8 @@ describe("the gate of a rollback where the source was on Raft already (F67)", ()
   });
 });
 
-describe("the gate of a rollback where the journal is lost (F67)", () => {
-  it("tells nobody to start the old storage: the move has landed, though it was paused anew since", async () => {
+describe("the gate of a rollback, if the journal is lost (F67),", () => {
+  it("still refuses to roll back a migration that has landed, even if the release was paused again since", async () => {
     const row = await rows(raftFixture(), { stage: "verify", rollback: true });
     assert.match(
       row("rollback-not-landed"),

@@ -22,7 +22,7 @@ import { tempFolder } from "../../../support/tempFolder";
 
 const AUTO = { type: "awskms", recovery_seal: true, t: 3, n: 5 };
 
-/** A healthy source with another seal. */
+/** Returns a healthy source with these fields in its seal status. */
 function sealed(seal: object, fixture = standaloneFixture()): GateFixture {
   Object.assign(fixture.servers["openbao-0"]!.seal, seal);
   return fixture;
@@ -38,12 +38,12 @@ function found(report: GateReport): string[] {
     .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
 }
 
-describe("the gate and the seal", () => {
+describe("the gate, for different kinds of seal,", () => {
   const folder = tempFolder("gate-seal");
   const tokenFile = join(folder, ".vault-token");
   before(() => writeFileSync(tokenFile, `${ROOT_TOKEN}\n`));
 
-  it("asks a server with auto-unseal for no key, and says what proves its seal", async () => {
+  it("requires no unseal key with auto-unseal, and says that stage backup tests the seal", async () => {
     const fixture = sealed(AUTO);
     fixture.kube.put(SECRET, { data: { "root-token": base64(ROOT_TOKEN) } });
     const report = await judge(fixture);
@@ -51,7 +51,7 @@ describe("the gate and the seal", () => {
     assert.match(formatReport(report), /unseal themselves \(seal type awskms\)\. Stage backup tests this/);
   });
 
-  it("asks for no key Secret at all where the token is in a file", async () => {
+  it("requires no key Secret if the token is in a file, and the server uses auto-unseal or key holders", async () => {
     for (const [seal, values] of [
       [AUTO, {}],
       [{ t: 3, n: 5 }, { unseal: "people" }],
@@ -62,7 +62,7 @@ describe("the gate and the seal", () => {
     }
   });
 
-  it("says when people are needed, for which pods, and that the outage waits for them", async () => {
+  it("lists when key holders must unseal which pod, and says that the outage lasts until they do", async () => {
     const text = formatReport(await judge(sealed({ t: 3, n: 5 }), { unseal: "people" }));
     assert.match(text, /3 of 5 key shares are needed each time/);
     assert.match(
@@ -76,7 +76,7 @@ describe("the gate and the seal", () => {
     );
   });
 
-  it("takes the key shares that the config names, if they are enough", async () => {
+  it("accepts the key shares that the config names only if they reach the threshold", async () => {
     const names = ["a", "b", "c"];
     const fixture = sealed({ t: 2, n: 3 });
     const shares = keyShares(UNSEAL_KEY).map((share, at) => [names[at]!, base64(share)]);
@@ -89,7 +89,7 @@ describe("the gate and the seal", () => {
     );
   });
 
-  it("remembers an auto-unseal while the server is down, so that no key is asked for in the outage", async () => {
+  it("remembers from the journal that a stopped server uses auto-unseal, and so requires no key during the outage", async () => {
     const fixture = sealed(AUTO);
     journalled(fixture, "key-proof", { store: "s", opener: "itself" });
     fixture.kube.put(SECRET, { data: { "root-token": base64(ROOT_TOKEN) } });
@@ -100,7 +100,7 @@ describe("the gate and the seal", () => {
     assert.deepEqual(asked, []);
   });
 
-  it("refuses a new store for a seal whose key nobody has here", async () => {
+  it("refuses the migration method restore for a server with auto-unseal", async () => {
     const report = await judge(sealed(AUTO, soleRaftFixture()), { ...NONE, carry: "restore" });
     assert.match(
       found(report).join(),
@@ -109,7 +109,7 @@ describe("the gate and the seal", () => {
     assert.equal(blocks(report), true);
   });
 
-  it("refuses in the config what cannot go together", () => {
+  it("refuses a reseed with key holders, a token file or several shares, and a share that is named twice", () => {
     const findings = (values: Record<string, unknown>) => {
       const result = parseConfig({ stage: "network", ...values });
       return result.ok ? [] : result.findings.map(({ key }) => key.split(":")[1]);
@@ -124,7 +124,7 @@ describe("the gate and the seal", () => {
     assert.deepEqual(findings({ keySecret: { unsealKey: ["a", "a"] } }), ["keySecret.unsealKey"]);
   });
 
-  it("shows no key share that was put into the config by mistake", () => {
+  it("does not print a key share that was put into the config by mistake", () => {
     const [share = ""] = keyShares();
     const result = parseConfig({ stage: "network", keySecret: { unsealKey: [share, "b"] } });
     assert.equal(result.ok, false);
@@ -138,21 +138,21 @@ describe("the seal stanza of the server config", () => {
   const server = { path: "/scratch/raft", nodeId: "openbao-0", address: "openbao-0:8201" };
   const trial = (config: string) => trialConfig(config, { ...server, maxEntryBytes: 1, rawStorage: false });
 
-  it("goes to Raft and to the trial as it is", () => {
+  it("is copied unchanged into the Raft config and the config of the trial migration", () => {
     assert.ok(
       String(raftConfig(source, { release: "openbao", namespace: "openbao", replicas: 3 })).includes(seal),
     );
     assert.ok(trial(source).includes(seal.trimEnd()));
   });
 
-  it("has its plugin in the trial, too, as every mount has its own", () => {
+  it("keeps plugin_directory in the config of the trial migration, with or without a KMS plugin", () => {
     const plugins = 'plugin_directory = "/openbao/plugins"\n';
     assert.equal(trial(source + plugins).includes("plugin_directory"), true);
     const kms = 'plugin "kms" "transit" {\n  command = "kms"\n}\n';
     assert.equal(trial(source + plugins + kms).includes("plugin_directory"), true);
   });
 
-  it("holds a credential where the key itself stands in it, and none where a file or a variable has it", () => {
+  it("counts as containing a credential if it has the key itself, but not if it refers to a file or a variable", () => {
     const key = (value: string) => `seal "static" {\n  current_key_id = "1"\n  current_key = "${value}"\n}\n`;
     assert.equal(containsCredential(key("c2VjcmV0")), true);
     for (const place of ["file:///keys/seal", "env://SEAL_KEY"])

@@ -32,13 +32,13 @@ async function planned(fixture: GateFixture, values = {}) {
 }
 
 describe("the Helm values that the migration sets for the Services", () => {
-  it("cover the Services that exist, and none for a single server", async () => {
+  it("cover only the Services that exist, and are empty for a single server", async () => {
     assert.deepEqual(await planned(withServices()), [MAIN, UI]);
     assert.deepEqual(await planned(withServices(standaloneFixture(), ["openbao"])), [MAIN]);
     assert.deepEqual(await planned(withServices(), { replicas: 1 }), []);
   });
 
-  it("are none with keepServices", async () =>
+  it("are empty if the config key keepServices is set", async () =>
     assert.deepEqual(await planned(withServices(), { keepServices: true }), []));
 
   it("leave out a value that the user has set", async () => {
@@ -69,7 +69,7 @@ describe("the Helm values that the migration sets for the Services", () => {
     assert.deepEqual(await planned(withServices(argocdSource()), { delivery: "argocd", git }), [UI]);
   });
 
-  it("never cut an unsealer off", async () => {
+  it("leave out the value of a Service that an unsealer uses", async () => {
     const fixture = withServices();
     const env = [{ name: "BAO_ADDR", value: "http://openbao:8200" }];
     const containers = [{ name: "open", env, command: ["sh", "-c", "bao operator unseal $KEY"] }];
@@ -79,7 +79,7 @@ describe("the Helm values that the migration sets for the Services", () => {
     assert.deepEqual(await planned(fixture), [UI]);
   });
 
-  it("stay as they are once stage land has handed them over, also without a journal", async () => {
+  it("do not change once stage land has handed them over, even if the journal is lost", async () => {
     const entries = [
       ["service-values", "done", { added: [UI] }],
       ["land-git", "done"],

@@ -13,7 +13,7 @@ const servicesIn = async (fixture: GateFixture, config = configOf({})) =>
   servicesOfUnsealers(await fixture.readState(config), config);
 const ALL = ["openbao", "openbao-active", "openbao-standby", "openbao-ui"];
 
-describe("the Services that unsealers need", () => {
+describe("the list of Services that unsealers need", () => {
   for (const [host, services] of [
     ["openbao.openbao.svc", ["openbao"]],
     ["openbao-ui", ["openbao-ui"]],
@@ -21,7 +21,7 @@ describe("the Services that unsealers need", () => {
     ["openbao-0.openbao-internal", []],
     ["$FROM_A_SECRET", ALL],
   ] as const)
-    it(`are [${services.join(", ")}] for the host ${host}, before and after the migration`, async () => {
+    it(`is [${services.join(", ")}] for an unsealer that uses the host ${host}, before and after the migration`, async () => {
       for (const fixture of [standaloneFixture(), raftFixture()]) {
         const spec = job({ command: ["bao", "operator", "unseal", `-address=http://${host}:8200`] });
         fixture.kube.put(`${BATCH}/cronjobs/opener`, { spec: { suspend: true, jobTemplate: { spec } } });
@@ -29,13 +29,13 @@ describe("the Services that unsealers need", () => {
       }
     });
 
-  it("are none if a permission is missing", async () => {
+  it("is empty if the user may not list the CronJobs of other namespaces", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/batch/v1/cronjobs", 403, "Forbidden");
     assert.deepEqual(await servicesIn(fixture), []);
   });
 
-  it("are all if other namespaces fail to answer, unless the check is waived or the seal is automatic", async () => {
+  it("has all Services if listing other namespaces fails, unless the check is waived or the server uses auto-unseal", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/batch/v1/cronjobs", 500, "etcd is down");
     const config = configOf({});
@@ -53,14 +53,14 @@ describe("the Services that unsealers need", () => {
     { env: [{ name: "BAO_ADDR", valueFrom: { secretKeyRef: { name: "s", key: "k" } } }] },
     { envFrom: [{ secretRef: { name: "s" } }] },
   ])
-    it(`are all if an unsealer of another namespace has a Secret in ${Object.keys(source).join()}`, async () => {
+    it(`has all Services if an unsealer in another namespace may get its address from a Secret in ${Object.keys(source).join()}`, async () => {
       const fixture = standaloneFixture();
       const spec = job({ command: ["curl ${BAO_ADDR:-http://127.0.0.1}/v1/sys/unseal"], ...source });
       fixture.kube.put("/apis/batch/v1/namespaces/ops/jobs/x", { metadata: { namespace: "ops" }, spec });
       assert.deepEqual(await servicesIn(fixture), ALL);
     });
 
-  it("are all if the search failed", async () => {
+  it("has all Services if the search in OpenBao's own namespace fails", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", `${BATCH}/cronjobs`, 500, "etcd is down");
     assert.deepEqual(await servicesIn(fixture), ALL);

@@ -32,34 +32,39 @@ function journal(...steps: string[]) {
   return { journal: known(entries) };
 }
 
-describe("the warning that no backup outlives the volume (hazard F38)", () => {
+describe("the check backup-off-volume, which warns if no backup is stored outside the server's volume (hazard F38),", () => {
   for (const [verdict, title, values, state] of [
-    ["fail", "with neither a file nor Velero", {}, {}],
-    ["pass", "with a file", { backup: { file: "a.tar.gz" } }, {}],
+    ["fail", "with neither a backup file nor Velero", {}, {}],
+    ["pass", "with a backup file", { backup: { file: "a.tar.gz" } }, {}],
     ["pass", "with Velero", {}, { velero: known([]) }],
   ] as const)
-    it(`${title}: ${verdict}`, async () =>
+    it(`gives the verdict ${verdict} ${title}`, async () =>
       assert.equal((await judged("backup-off-volume", values, state)).verdict, verdict));
 });
 
-describe("the warning that no snapshot is proved (hazard F38)", () => {
+describe("the check snapshot-proved, which warns if no Raft snapshot has been tested (hazard F38),", () => {
   for (const [verdict, title, values, steps] of [
     ["not-applicable", "before stage land", { stage: "verify" }, []],
-    ["not-applicable", "once the move has landed", { stage: "land" }, ["zero-drift", "passed-land"]],
-    ["fail", "before the clean-up", CLEANUP, ["zero-drift", "passed-land"]],
-    ["pass", "where stage verify is going to save one", { ...CLEANUP, ...SNAPSHOT }, []],
-    ["pass", "after the command", CLEANUP, ["unseal-0", "snapshot-command"]],
-    ["fail", "where the command saved the source", CLEANUP, ["snapshot-command", "unseal-0"]],
+    ["not-applicable", "after stage land", { stage: "land" }, ["zero-drift", "passed-land"]],
+    ["fail", "before the cleanup, if there is no snapshot", CLEANUP, ["zero-drift", "passed-land"]],
+    ["pass", "if stage verify is going to save a snapshot", { ...CLEANUP, ...SNAPSHOT }, []],
+    ["pass", "if the command snapshot ran after the cutover", CLEANUP, ["unseal-0", "snapshot-command"]],
+    [
+      "fail",
+      "if the command snapshot ran only before the cutover",
+      CLEANUP,
+      ["snapshot-command", "unseal-0"],
+    ],
   ] as const)
-    it(`${title}: ${verdict}`, async () =>
+    it(`gives the verdict ${verdict} ${title}`, async () =>
       assert.equal(
         (await judged("snapshot-proved", values, journal(...steps), raftFixture())).verdict,
         verdict,
       ));
 });
 
-describe("config key backup", () => {
-  it("asks the token for the right to take a snapshot, and only with snapshotFile (hazard F27)", async () => {
+describe("the config key backup", () => {
+  it("makes the gate require the token's permission to take a snapshot, but only with snapshotFile (hazard F27)", async () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.capabilities = { ...PERMISSIONS, "sys/storage/raft/snapshot": ["deny"] };
     assert.equal((await judged("token-rights", {}, {}, fixture)).verdict, "pass");
@@ -74,7 +79,7 @@ describe("config key backup", () => {
     ["backup.snapshotFile", { carry: "none", snapshot: { file: "a.snap" }, ...SNAPSHOT }],
     ["backup.file", { carry: "none", snapshot: { file: "a.snap" }, backup: { file: "a" } }],
   ] as const)
-    it(`is refused as ${JSON.stringify(values)}`, () => {
+    it(`is refused if two of the files would have the same name, as in ${JSON.stringify(values)}`, () => {
       const result = parseConfig({ stage: "network", ...values });
       assert.deepEqual(result.ok ? [] : result.findings.map((one) => one.key), [`openbao-migration:${key}`]);
     });

@@ -25,11 +25,11 @@ import { StepFixture } from "../../../../support/fixtures/stepContext";
 import { landed } from "../../../../support/fixtures/movedStates";
 
 const JOURNAL = `${NS}/configmaps/openbao-raft-migration-journal`;
-/** The snapshots' time is 2026-11-24T09:00:00Z. */
+/** The fixtures' present time is 2026-11-24T09:00:00Z. */
 const RECENT = "2026-11-24T08:30:00.000Z";
 const STACK = { rehearsal: { stack: "organization/openbao-migration/dev" } };
 
-/** Evidence of a rehearsal with the very plan of `world`, changed by `part`. */
+/** Returns evidence of a rehearsal of the fixture's own plan, with the changes in `part`. */
 async function rehearsed(
   fixture: GateFixture,
   passedAt = RECENT,
@@ -55,8 +55,8 @@ async function ask(
   return { outcome: row.outcome, found: row.judgement.found, blocked: blocks(report) };
 }
 
-describe("the rehearsal's evidence", () => {
-  it("lets the plan through that was rehearsed", async () => {
+describe("the check rehearsal-evidence", () => {
+  it("passes if the same plan was rehearsed", async () => {
     const fixture = standaloneFixture();
     const answer = await ask(fixture, (await rehearsed(fixture))());
     assert.equal(answer.outcome, "PASS", answer.found);
@@ -69,7 +69,7 @@ describe("the rehearsal's evidence", () => {
     ["argocd", "shamir", "NONE"],
     ["external", "shamir", "NONE"],
   ])
-    it(`is asked for stage harden only if a rehearsal runs it: ${delivery}, ${type}`, async () => {
+    it(`applies to stage harden only where a rehearsal can run that stage (delivery ${delivery}, seal ${type})`, async () => {
       const fixture = landed();
       for (const { seal } of Object.values(fixture.servers)) seal["type"] = type;
       const values = { stage: "harden", delivery, harden: { rootToken: "revoke" } };
@@ -77,11 +77,11 @@ describe("the rehearsal's evidence", () => {
       assert.equal(answer.outcome, outcome, answer.found);
     });
 
-  it("is not asked of the rehearsal itself", async () => {
+  it("does not apply to the rehearsal itself", async () => {
     assert.equal((await ask(standaloneFixture(), undefined)).outcome, "NONE");
   });
 
-  it("is asked of a stack that calls itself the rehearsal on a cluster that does not say so (F64)", async () => {
+  it("blocks a stack that is configured as a rehearsal if the namespace is not labelled as disposable (F64)", async () => {
     for (const label of [null, "false", ""]) {
       const labels = { "openbao-raft-migration/rehearsal": label };
       const answer = await ask(
@@ -99,11 +99,11 @@ describe("the rehearsal's evidence", () => {
     assert.equal((await ask(gone, undefined)).outcome, "UNKNOWN");
   });
 
-  it("is asked on a cluster that can be thrown away, of a stack that does not call itself the rehearsal", async () => {
+  it("blocks a production stack without evidence, even in a namespace that is labelled as disposable", async () => {
     assert.equal((await ask(standaloneFixture(), { fault: "no rehearsal is named" })).blocked, true);
   });
 
-  it("stops a stack that names no rehearsal, unless that is waived with a reason", async () => {
+  it("blocks a stack that names no rehearsal, unless the check is waived with a reason", async () => {
     const view = { fault: "no rehearsal is named" };
     assert.equal((await ask(standaloneFixture(), view)).blocked, true);
     const waivers = [{ check: "rehearsal-evidence", reason: "one cluster only", expires: "2026-12-01" }];
@@ -111,14 +111,14 @@ describe("the rehearsal's evidence", () => {
     assert.deepEqual([waived.outcome, waived.blocked], ["WAIVED", false]);
   });
 
-  it("stops a stage that was not passed, though the ones before were (F64)", async () => {
+  it("fails if the rehearsal has passed the earlier stages, but not the requested stage (F64)", async () => {
     const fixture = standaloneFixture();
     const answer = await ask(fixture, (await rehearsed(fixture))(["network", "backup"]));
     assert.equal(answer.outcome, "FAIL");
     assert.match(answer.found, /^stage cutover was not passed in run run-a$/);
   });
 
-  it("stops evidence that is too old, by the age of the config (F64)", async () => {
+  it("rejects evidence that is older than rehearsal.maxAgeHours (F64)", async () => {
     const fixture = standaloneFixture();
     const week = (await rehearsed(fixture, "2026-11-17T08:30:00.000Z"))();
     const answer = await ask(fixture, week);
@@ -128,14 +128,14 @@ describe("the rehearsal's evidence", () => {
     assert.equal(longer.outcome, "PASS");
   });
 
-  it("stops evidence of the future (F60, F64)", async () => {
+  it("rejects evidence that is dated in the future (F60, F64)", async () => {
     const fixture = standaloneFixture();
     const answer = await ask(fixture, (await rehearsed(fixture, "2026-11-24T09:30:00.000Z"))());
     assert.match(answer.found, /passed in the future/);
   });
 
   for (const part of Object.keys(PLAN) as (keyof PlanParts)[]) {
-    it(`stops another ${part} than was rehearsed, and says both (F64, F66)`, async () => {
+    it(`fails if the plan's ${part} differs from the rehearsal's, and names both values (F64, F66)`, async () => {
       const fixture = standaloneFixture();
       const answer = await ask(fixture, (await rehearsed(fixture, RECENT, { [part]: "other" }))());
       assert.equal(answer.outcome, "FAIL");
@@ -143,26 +143,26 @@ describe("the rehearsal's evidence", () => {
     });
   }
 
-  describe("of a chart that is asked for by a range", () => {
+  describe("compares the chart's version with the rehearsal's, and", () => {
     const asks = (version: string | null, ...history: readonly [chartVersion: string, status: string][]) =>
       standaloneFixture().patch(RELEASE, {
         spec: { chart: { spec: { version } } },
         status: { history: history.map(([chartVersion, status]) => ({ chartVersion, status })) },
       });
 
-    it("lets the same version of the same range through", async () => {
+    it("passes if the same version range has installed the same version in both", async () => {
       const fixture = () => asks("0.x", ["0.29.2", "deployed"]);
       assert.equal((await ask(fixture(), (await rehearsed(fixture()))())).outcome, "PASS");
     });
 
-    it("lets a rehearsal through that has pinned the version which the range means here", async () => {
+    it("passes if the rehearsal pinned the version that a range has installed here, and fails for other versions", async () => {
       const view = (await rehearsed(standaloneFixture()))();
       assert.equal((await ask(asks("0.x", ["0.29.2", "deployed"]), view)).outcome, "PASS");
       assert.equal((await ask(asks("0.x", ["0.29.1", "deployed"]), view)).outcome, "FAIL");
       assert.equal((await ask(asks("0.30.0", ["0.29.2", "deployed"]), view)).outcome, "FAIL");
     });
 
-    it("stops a range that means another chart here than in the rehearsal (F64)", async () => {
+    it("fails if the same version range has installed another version here than in the rehearsal (F64)", async () => {
       for (const range of ["0.x", ">=0.29.0", null]) {
         const view = (await rehearsed(asks(range, ["0.29.1", "deployed"])))();
         const answer = await ask(asks(range, ["0.29.2", "deployed"], ["0.29.1", "superseded"]), view);
@@ -171,25 +171,25 @@ describe("the rehearsal's evidence", () => {
       }
     });
 
-    it("stops one of which nobody says what runs, though both say the same (F64)", async () => {
+    it("rejects a version range whose installed version is unknown, even if the rehearsal had the same range (F64)", async () => {
       const answer = await ask(asks("0.x"), (await rehearsed(asks("0.x")))());
       assert.equal(answer.found, "chart: openbao 0.x, which version runs is not known");
     });
 
-    it("takes what is deployed for what runs, and not an upgrade that failed", async () => {
+    it("uses the deployed version, and not that of a failed upgrade", async () => {
       const view = (await rehearsed(asks("0.x", ["0.29.1", "deployed"])))();
       const failed = asks("0.x", ["0.29.2", "failed"], ["0.29.1", "deployed"]);
       assert.equal((await ask(failed, view)).outcome, "PASS");
     });
 
-    it("says one version once: Flux adds the build of a chart from an OCI registry", async () => {
+    it("ignores a leading v, and the build suffix that Flux adds to a chart from an OCI registry", async () => {
       const view = (await rehearsed(standaloneFixture()))();
       assert.equal((await ask(asks("v0.29.2", ["0.29.2+1a2b3c", "deployed"]), view)).outcome, "PASS");
       assert.equal((await ask(asks("0.29.2", ["0.29.2+1a2b3c", "deployed"]), view)).outcome, "PASS");
       assert.equal((await ask(asks("0.29.2", ["0.29.1", "deployed"]), view)).outcome, "FAIL");
     });
 
-    it("is the chart that runs where spec.chartRef names an OCIRepository, without the artifact's digest", async () => {
+    it("uses the running chart, without the artifact's digest, if spec.chartRef names an OCIRepository", async () => {
       const fixture = standaloneFixture().patch(RELEASE, {
         spec: { chart: null, chartRef: { kind: "OCIRepository", name: "bao-chart" } },
         status: {
@@ -200,14 +200,14 @@ describe("the rehearsal's evidence", () => {
       assert.equal(planPartsOf(await fixture.readState(config), config).chart, "openbao 0.29.2");
     });
 
-    it("is the recorded chart where Helm itself delivers: it knows no range", async () => {
+    it("uses the exact version in Helm's release record with delivery helm", async () => {
       const config = configOf({ delivery: "helm" });
       const fixture = helmFixture();
       assert.match(planPartsOf(await fixture.readState(config), config).chart, /^openbao \d+\.\d+\.\d+$/);
     });
   });
 
-  it("sees a world whose chart or version is another one (F64)", async () => {
+  it("reports a chart version or an OpenBao version that differs from the rehearsal's (F64)", async () => {
     const view = (await rehearsed(standaloneFixture()))();
     const chart = standaloneFixture().patch(RELEASE, { spec: { chart: { spec: { version: "0.30.0" } } } });
     assert.match((await ask(chart, view)).found, /chart: rehearsed openbao 0.29.2, here openbao 0.30.0/);
@@ -219,13 +219,13 @@ describe("the rehearsal's evidence", () => {
     assert.match((await ask(image, view)).found, /openbao: rehearsed .*, here 2.6.0/);
   });
 
-  it("does not come from made on this same cluster (F64)", async () => {
+  it("rejects evidence that was made on the same cluster (F64)", async () => {
     const fixture = standaloneFixture();
     fixture.kube.put(JOURNAL, { metadata: { uid: "run-a" } });
     assert.match((await ask(fixture, (await rehearsed(fixture))())).found, /made on this same cluster/);
   });
 
-  it("is not asked again of a stage that is done, nor in the middle of a cutover", async () => {
+  it("does not apply to a stage that is done, nor in the middle of a cutover", async () => {
     const nothing = { fault: "no rehearsal is named" };
     assert.equal((await ask(raftFixture(), nothing, { stage: "replicas" })).outcome, "NONE");
     assert.equal((await ask(raftFixture(), nothing, { stage: "verify" })).outcome, "FAIL");
@@ -236,14 +236,14 @@ describe("the rehearsal's evidence", () => {
     assert.equal((await ask(under, nothing)).outcome, "NONE");
   });
 
-  it("is not asked again of a landing that waits for its merge, however long the review takes (F64, F69)", async () => {
+  it("does not apply while stage land waits for its merge, even if the evidence has become too old (F64, F69)", async () => {
     const [fixture, late] = [raftFixture(), { stage: "land" }];
     const old = (await rehearsed(fixture, "2026-11-15T08:30:00.000Z"))();
     assert.match((await ask(fixture, old, late)).found, /stage land was passed 216 h ago/);
     assert.equal((await ask(journalled(fixture, "land-git", {}), old, late)).outcome, "NONE");
   });
 
-  describe("that an earlier run has recorded in the journal", () => {
+  describe("uses the evidence that an earlier run has recorded in the journal, and", () => {
     /** Returns the outcome for a colleague without evidence, after the first operator has passed stage network. */
     async function outcome(fixture: GateFixture, view: RehearsalView, values: Record<string, unknown>) {
       const state = await inProduction(standaloneFixture(), view).readState();
@@ -257,13 +257,13 @@ describe("the rehearsal's evidence", () => {
         .outcome;
     }
 
-    it("lets a colleague reach stage land", async () =>
+    it("lets a colleague without the evidence file run stage land", async () =>
       assert.equal(
         await outcome(raftFixture(), (await rehearsed(standaloneFixture()))(STAGES), { stage: "land" }),
         "PASS",
       ));
 
-    it("does not cover the stop, stage harden, another plan, or what was not rehearsed", async () => {
+    it("does not accept it for the cutover, for stage harden, for another plan, or for a stage that was not rehearsed", async () => {
       const view = await rehearsed(standaloneFixture());
       const outcomes = [
         await outcome(standaloneFixture(), view(STAGES), { stage: "cutover" }),
@@ -275,7 +275,7 @@ describe("the rehearsal's evidence", () => {
     });
   });
 
-  it("compares what no move changes: the plan is the same before, in and after it", async () => {
+  it("compares a plan that is the same before, during and after the migration", async () => {
     const config = configOf();
     const parts = async (fixture: GateFixture) => planPartsOf(await fixture.readState(config), config);
     assert.deepEqual(await parts(raftFixture()), await parts(standaloneFixture()));
@@ -284,7 +284,7 @@ describe("the rehearsal's evidence", () => {
     assert.deepEqual(await parts(down), await parts(standaloneFixture()));
   });
 
-  it("leaves names of release and namespace out of the plan", async () => {
+  it("leaves the names of the release and the namespace out of the compared plan", async () => {
     const state = await standaloneFixture().readState();
     const other = configOf({ release: "vault", namespace: "vault" });
     assert.deepEqual(planPartsOf(state, other), planPartsOf(state, configOf()));

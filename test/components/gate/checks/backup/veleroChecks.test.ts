@@ -51,7 +51,7 @@ describe("a Velero backup that copies the volume (I25)", () => {
       );
     });
 
-    it(`is refused with a ${kind} of another claim of the same name`, async () => {
+    it(`is refused if its ${kind} is of an earlier claim of the same name`, async () => {
       const other = { labels: { "velero.io/pvc-uid": "another" } };
       assert.match(await judge(copied(other)), /^FAIL: daily has the data of another claim/);
       assert.equal(
@@ -79,12 +79,12 @@ describe("a Velero backup that copies the volume (I25)", () => {
     assert.match(await judge(addPodVolumeBackup(addBackup(veleroFixture()), { spec })), /^PASS/);
   });
 
-  it("is accepted with a namespace pattern", async () => {
+  it("is accepted if it includes the namespace by a wildcard pattern", async () => {
     const spec = { includedNamespaces: ["open*"] };
     assert.match(await judge(addFileBackup(veleroFixture(), { spec })), /^PASS/);
   });
 
-  it("is accepted with a name that Velero shortens in its label", async () => {
+  it("is accepted if its name is so long that Velero shortens it in the label", async () => {
     const name = "nightly-backup-of-the-secret-store-and-all-its-volumes-20261124021700";
     const labels = {
       "velero.io/backup-name": "nightly-backup-of-the-secret-store-and-all-its-volumes-2052dbee",
@@ -98,15 +98,15 @@ describe("a Velero backup that copies the volume (I25)", () => {
     assert.match(await judge(addFileBackup(veleroFixture(), { status })), /^FAIL: daily has expired/);
   });
 
-  it("names what excludes the claim, and asks to remove it", async () => {
+  it("is refused if a label excludes the claim, with the advice to remove that label", async () => {
     const findings = await gateFindings(patched(addBackup(veleroFixture()), DATA_CLAIM, EXCLUDED));
     assert.match(findings, /daily has no data of the server, because the claim data-openbao-0 has the label/);
     assert.match(findings, /Remove what excludes the claim data-openbao-0/);
   });
 });
 
-describe("several Velero backups (F31)", () => {
-  it("pass if any of them has the data", async () => {
+describe("the check velero-backup, with several backups (F31),", () => {
+  it("passes if an older backup has the data, and the newest is unfinished, failed or empty", async () => {
     const { startTimestamp } = RUNNING;
     for (const status of [RUNNING, { startTimestamp, phase: "Failed" }, { startTimestamp }]) {
       const fixture = addBackup(addFileBackup(veleroFixture()), { name: "newer", status });
@@ -114,7 +114,7 @@ describe("several Velero backups (F31)", () => {
     }
   });
 
-  it("fail if one is recent and the others have the data", async () => {
+  it("fails if the only recent backup is unfinished, and those with the data are too old", async () => {
     const fixture = addBackup(veleroFixture(), { name: "newer", status: RUNNING });
     for (const day of [20, 21, 19]) {
       const time = `2026-11-${day}T09:00:00Z`;
@@ -131,12 +131,12 @@ describe("several Velero backups (F31)", () => {
   });
 });
 
-describe("a Velero backup by volume snapshots (I25)", () => {
+describe("a Velero backup that uses volume snapshots (I25)", () => {
   /** The namespace has two claims. */
   const backedUp = (status: object = TWO, spec: object = {}): GateFixture =>
     addBackup(veleroFixture(), { status, spec });
 
-  it("is accepted if each bound claim has one, by CSI or Velero's own", async () => {
+  it("is accepted if each bound claim has a snapshot, made by CSI or by Velero itself", async () => {
     const native = { volumeSnapshotsAttempted: 2, volumeSnapshotsCompleted: 2 };
     for (const fixture of [backedUp(), backedUp(native), backedUp(TWO, ALL_NAMESPACES)])
       assert.equal(
@@ -145,7 +145,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
       );
   });
 
-  it("needs none of another claim that is excluded, or copied as files", async () => {
+  it("needs no snapshot of another claim that is excluded from the backup or copied as files", async () => {
     assert.match(await judge(patched(backedUp(ONE), AUDIT_CLAIM, EXCLUDED)), /^PASS/);
     const fixture = backedUp(ONE);
     const labels = { "velero.io/pvc-uid": uidAt(fixture, AUDIT_CLAIM) };
@@ -160,7 +160,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
       assert.match(await judge(backedUp(status)), /^FAIL/);
   });
 
-  it("is not proven if another namespace's claims share the count", async () => {
+  it("is reported as unproven if its count of snapshots could also come from another namespace's claims", async () => {
     const fixture = backedUp(TWO, ALL_NAMESPACES);
     fixture.kube.put("/api/v1/namespaces/shop/persistentvolumeclaims/db", {
       metadata: { namespace: "shop", creationTimestamp: "2026-01-01T00:00:00Z" },
@@ -172,7 +172,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
     );
   });
 
-  it("is not proven if its spec may leave the volume out", async () => {
+  it("is reported as unproven if its spec may leave the data volume out", async () => {
     for (const spec of [
       { labelSelector: { matchLabels: { backup: "yes" } } },
       { resourcePolicy: { kind: "configmap", name: "skip" } },
@@ -187,7 +187,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
       );
   });
 
-  it("is not proven if Velero skips the volume, and another one fills the count", async () => {
+  it("is reported as unproven if Velero skips the data volume, even though the count of snapshots is sufficient", async () => {
     const asFiles = { metadata: { annotations: { "backup.velero.io/backup-volumes": "home,data" } } };
     for (const [fixture, reason] of [
       [patched(backedUp(), DATA_CLAIM, EXCLUDED), /the claim data-openbao-0 has the label/],
@@ -203,7 +203,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
     assert.match(await judge(patched(backedUp(), DATA_CLAIM, CREATED_TODAY)), /^FAIL: daily began before/);
   });
 
-  it("is not proven if the claims may not be listed, unless it has only this namespace", async () => {
+  it("is reported as unproven if the cluster's claims may not be listed, unless it covers only OpenBao's namespace", async () => {
     for (const [spec, found] of [
       [ALL_NAMESPACES, /^UNKNOWN: .*claims that could not be counted/],
       [{}, /^PASS/],
@@ -236,7 +236,7 @@ describe("a Velero backup by volume snapshots (I25)", () => {
   });
 });
 
-describe("a Velero backup whose storage location is out of reach (F31)", () => {
+describe("a Velero backup with a BackupStorageLocation (F31)", () => {
   const storedAt = (phase: string, name = "default", namespace = "velero"): GateFixture => {
     const fixture = addFileBackup(veleroFixture());
     fixture.kube.put(`/apis/velero.io/v1/namespaces/${namespace}/backupstoragelocations/${name}`, {
@@ -246,7 +246,7 @@ describe("a Velero backup whose storage location is out of reach (F31)", () => {
     return fixture;
   };
 
-  it("restores nothing", async () => {
+  it("is refused if its location is Unavailable, with the advice to repair the location", async () => {
     assert.equal(
       await judge(storedAt("Unavailable")),
       "FAIL: daily is stored at default, which is Unavailable",
@@ -254,7 +254,7 @@ describe("a Velero backup whose storage location is out of reach (F31)", () => {
     assert.match(await gateFindings(storedAt("Unavailable")), /Repair that BackupStorageLocation/);
   });
 
-  it("is accepted if that is another location, or it is available", async () => {
+  it("is accepted if its location is Available, or if only another location is Unavailable", async () => {
     for (const fixture of [
       storedAt("Available"),
       storedAt("Unavailable", "other"),
@@ -264,12 +264,12 @@ describe("a Velero backup whose storage location is out of reach (F31)", () => {
   });
 });
 
-describe("the key Secret in a Velero backup (I25)", () => {
+describe("the check velero-key-secret (I25)", () => {
   const ID = "velero-key-secret";
   const spec = { excludedResources: ["secrets"] };
   const backedUp = (): GateFixture => addFileBackup(veleroFixture());
 
-  it("causes a warning if the accepted backup lacks it", async () => {
+  it("warns if the accepted Velero backup lacks the key Secret", async () => {
     for (const [fixture, reason] of [
       [
         patched(backedUp(), `${VELERO}/backups/daily`, { spec }),
@@ -286,7 +286,7 @@ describe("the key Secret in a Velero backup (I25)", () => {
     }
   });
 
-  it("counts only in a backup that has the data", async () => {
+  it("looks for the key Secret only in a backup that also has the server's data", async () => {
     const status = { startTimestamp: RUNNING.startTimestamp };
     assert.match(
       await judge(addFileBackup(backedUp(), { name: "newer", spec, status }), ID),
@@ -296,7 +296,7 @@ describe("the key Secret in a Velero backup (I25)", () => {
     assert.match(await judge(fixture, ID), /^WARN: daily/);
   });
 
-  it("is not asked for if it has no unseal key", async () => {
+  it("does not apply if the key Secret has no unseal key", async () => {
     const fixture = patched(addFileBackup(veleroFixture(), { spec }), SECRET, {
       data: { "unseal-key": null },
     });

@@ -15,8 +15,8 @@ function nameOf({ spec: { resourceAttributes: asked } }: Review): string {
   return `${verb} ${resource}${subresource ? `/${subresource}` : ""}${group ? `.${group}` : ""}`;
 }
 
-describe("a Role that lacks one verb (F59)", () => {
-  it("is refused in preview, by that verb and where it is missing: each in turn", async () => {
+describe("the check rights (F59)", () => {
+  it("fails if any single required permission is missing, and names that permission", async () => {
     const config = configOf({ stage: "land", alerts: { enabled: true } });
     const fixture = standaloneFixture();
     const state = await fixture.readState(config);

@@ -23,7 +23,7 @@ import {
 import { StepFixture, JOBS } from "../../../../support/fixtures/stepContext";
 import { node, statefulSet } from "../../../../support/fixtures/workloadObjects";
 
-/** What was sent as a dry run, by kind and name. */
+/** Returns the pods and Jobs that the gate sends as dry runs. */
 async function dryRuns(fixture: GateFixture, values: Record<string, unknown> = {}) {
   await fixture.readState(configOf(values));
   const sent = fixture.kube.writes.filter(
@@ -35,7 +35,7 @@ async function dryRuns(fixture: GateFixture, values: Record<string, unknown> = {
 const nameOf = ({ metadata }: V1Pod | V1Job) => metadata?.name ?? metadata?.generateName;
 
 describe("the gate's dry runs (F59)", () => {
-  it("send every pod and Job of the stages, and store none", async () => {
+  it("cover every pod and Job that the stages will create, and store none of them", async () => {
     const fixture = standaloneFixture();
     const sent = await dryRuns(fixture);
     assert.deepEqual(
@@ -66,7 +66,7 @@ describe("the gate's dry runs (F59)", () => {
     ["reseed", ["set-aside"]],
     ["none", []],
   ] as const) {
-    it(`send the Jobs of carry ${carry}`, async () => {
+    it(`cover exactly the Jobs of the migration method ${carry}`, async () => {
       const more = carry === "reseed" ? { reseed: { jobs: [{ kind: "Job", name: "seed" }] } } : {};
       const snapshot = carry === "reseed" ? {} : { snapshot: { file: "/tmp/one.snap" } };
       const sent = await dryRuns(standaloneFixture(), { carry, ...more, ...snapshot });
@@ -80,7 +80,7 @@ describe("the gate's dry runs (F59)", () => {
     });
   }
 
-  it("send the Job that step file-copy creates, word for word", async () => {
+  it("send exactly the Job that step file-copy creates", async () => {
     const { kube, context } = new StepFixture("file-copy");
     kube.put(STATEFUL_SET, statefulSet(1));
     let made: unknown;
@@ -95,7 +95,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.deepEqual(sent, made);
   });
 
-  it("send the Jobs on the servers' volumes that step services creates, word for word", async () => {
+  it("send exactly the Jobs that step services creates on the servers' audit volumes", async () => {
     const { kube, context } = new StepFixture("services");
     const set = { metadata: { name: "openbao" }, ...statefulSet(3) };
     kube.put(STATEFUL_SET, set).put(`${NS}/configmaps/openbao-config`, {
@@ -116,7 +116,7 @@ describe("the gate's dry runs (F59)", () => {
     );
   });
 
-  it("send no Job for a volume that none can mount beside its server, or that is not there", async () => {
+  it("send no Job for an audit volume that is ReadWriteOncePod, or that does not exist", async () => {
     const modes = { metadata: { name: "audit" }, spec: { accessModes: ["ReadWriteOncePod"] } };
     for (const volumeClaimTemplates of [[modes], []]) {
       const fixture = standaloneFixture().patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
@@ -124,7 +124,7 @@ describe("the gate's dry runs (F59)", () => {
     }
   });
 
-  it("send the probe pods that step network-probe creates, word for word", async () => {
+  it("send exactly the probe pods that step network-probe creates", async () => {
     const { kube, context } = new StepFixture("network-probe");
     kube.waitFor = () => Promise.resolve(undefined);
     const set = await withImageUser(kube, {
@@ -140,7 +140,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.deepEqual(sent, servers);
   });
 
-  it("send a follower as its controller makes it, with all labels that a policy may select by", () => {
+  it("build a follower's pod as the StatefulSet controller does, with all labels that a policy may select by", () => {
     const set = { metadata: { name: "openbao" }, ...statefulSet(1) };
     const { metadata, spec } = podOfSet(set as never, 1);
     assert.deepEqual(metadata?.labels, {
@@ -158,7 +158,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.deepEqual([spec?.hostname, spec?.subdomain], ["openbao-1", "openbao-internal"]);
   });
 
-  it("take a namesake that a killed run left for admitted: the name is looked at last", async () => {
+  it("count the answer AlreadyExists as admitted, because the API server checks the name after admission", async () => {
     const fixture = refuse(standaloneFixture(), /^openbao-raft-probe-0$/, "exists", {
       status: 409,
       reason: "AlreadyExists",
@@ -166,7 +166,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.equal((await gateRow(fixture, "probe-pods-admitted")).outcome, "PASS");
   });
 
-  it("do not take a failing webhook, or a conflict, for admitted", async () => {
+  it("have an unknown outcome after a server error, a conflict or no answer", async () => {
     for (const [status, reason] of [
       [500, "InternalError"],
       [409, "Conflict"],
@@ -177,7 +177,7 @@ describe("the gate's dry runs (F59)", () => {
     }
   });
 
-  it("never repeat a value of the server's variables", async () => {
+  it("hide the value of a server's environment variable if the API server's refusal quotes it", async () => {
     const fixture = standaloneFixture();
     const env = [{ name: "TOKEN", value: "canary-in-a-variable" }];
     const containers = [{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0", env }];
@@ -190,7 +190,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.match(row.found, /Invalid value: "\.\.\."$/);
   });
 
-  it("can be waived where a webhook takes none", async () => {
+  it("can be waived if a webhook does not support dry runs", async () => {
     const fixture = refuse(standaloneFixture(), /^openbao-raft-carry$/, "does not support dry run", {
       status: 400,
       reason: "BadRequest",
@@ -199,7 +199,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.equal((await gateRow(fixture, "cutover-jobs-admitted", { waivers })).outcome, "WAIVED");
   });
 
-  it("ask nothing more once the work is done", async () => {
+  it("no longer apply once the step that creates the pod or Job is done", async () => {
     const fixture = refuse(standaloneFixture(), /./, "no");
     assert.equal(
       (await gateRow(journalled(fixture, "network-probe", {}), "probe-pods-admitted")).outcome,
@@ -210,7 +210,7 @@ describe("the gate's dry runs (F59)", () => {
     assert.equal((await gateRow(tried, "verify-jobs-admitted", { stage: "verify" })).outcome, "NONE");
   });
 
-  it("end in the look's bound when a webhook hangs (F11)", async () => {
+  it("end with a timeout if an admission webhook hangs (F11)", async () => {
     const fixture = standaloneFixture();
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
     kube.create = (path, body, query) =>
@@ -224,14 +224,14 @@ describe("the gate's dry runs (F59)", () => {
   });
 });
 
-describe("room in ResourceQuotas (F59)", () => {
+describe("the calculation of the room in ResourceQuotas (F59)", () => {
   const quota = (hard: Record<string, string>, spec: object = {}) =>
     quotaView({ metadata: { name: "q" }, spec, status: { hard, used: {} } });
   const pod = (resources: object, more: object = {}) =>
     podNeeds({ spec: { containers: [{ resources }], ...more } });
   const cpu = (amount: string) => pod({ requests: { cpu: amount }, limits: { cpu: amount } });
 
-  it("counts the requests that a LimitRange gives, as the dry run shows them", async () => {
+  it("counts the default requests that a LimitRange adds in the dry run", async () => {
     const fixture = standaloneFixture();
     fixture.kube
       .put(`${NS}/resourcequotas/cpu`, {
@@ -246,21 +246,21 @@ describe("room in ResourceQuotas (F59)", () => {
     assert.equal(row.found, "cpu: requests.cpu, 0.5 left, 0.6 needed");
   });
 
-  it("lets the exact amount through, and stops at a little less", () => {
+  it("accepts a quota with exactly the needed amount, and reports one with slightly less", () => {
     assert.deepEqual(shortages([quota({ cpu: "1" })], [cpu("500m"), cpu("500m")]), []);
     assert.deepEqual(shortages([quota({ cpu: "999m" })], [cpu("500m"), cpu("500m")]), [
       "q: cpu, 0.999 left, 1 needed",
     ]);
   });
 
-  it("takes the larger of init containers and containers, and adds those that stay", () => {
+  it("uses the larger request of init containers and containers, and adds the requests of sidecars", () => {
     const [small, large] = [{ requests: { cpu: "1" } }, { requests: { cpu: "3" } }];
     assert.equal(pod(small, { initContainers: [{ resources: large }] }).amounts["cpu"], 3);
     const stays = { initContainers: [{ resources: large, restartPolicy: "Always" }] };
     assert.equal(pod(small, stays).amounts["cpu"], 4);
   });
 
-  it("asks a quota with scopes only for the pods in them", () => {
+  it("applies a quota with scopes only to the pods that match those scopes", () => {
     const none = { pods: "0" };
     const scoped = (...scopes: string[]) => quota(none, { scopes });
     const high = { scopeName: "PriorityClass", operator: "In", values: ["high"] };
@@ -272,7 +272,7 @@ describe("room in ResourceQuotas (F59)", () => {
     assert.equal(shortages([classes], [pod({}, { priorityClassName: "high" })]).length, 1);
   });
 
-  it("needs nothing for servers that are there", async () => {
+  it("requires no room for servers that already exist", async () => {
     const fixture = raftFixture();
     fixture.kube.put(`${NS}/resourcequotas/all`, {
       status: {

@@ -10,7 +10,7 @@ const rollbacks = (findings: string): string[] | null => findings.match(/(?<=rol
 
 describe("the findings about a plain Helm release", () => {
   for (const status of ["pending-upgrade", "pending-rollback", "failed"])
-    it(`name the newest and the last deployed revision if it is ${status}`, async () => {
+    it(`offer helm rollback to the newest and to the last deployed revision, if the newest has the status ${status}`, async () => {
       const fixture = helmFixture();
       fixture.kube.put(revisionPath(4), releaseSecret({ revision: 4, status: "failed" }));
       fixture.kube.put(revisionPath(5), releaseSecret({ revision: 5, status }));
@@ -18,11 +18,11 @@ describe("the findings about a plain Helm release", () => {
     });
 
   for (const status of ["pending-install", "failed", "uninstalling"])
-    it(`name the only revision if it is ${status}`, async () => {
+    it(`offer helm rollback to the only revision, if that has the status ${status}`, async () => {
       assert.deepEqual(rollbacks(await gateFindings(helmFixture({ status }), HELM)), ["3"]);
     });
 
-  it("lead to delivery external if Helm keeps it in another namespace", async () => {
+  it("advise delivery external if Helm keeps the release's record in another namespace", async () => {
     const fixture = helmFixture();
     fixture.patch(STATEFUL_SET, {
       metadata: { annotations: { "meta.helm.sh/release-namespace": "releases" } },

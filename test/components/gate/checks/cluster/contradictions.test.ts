@@ -17,7 +17,7 @@ async function outcome(fixture: GateFixture, values: Record<string, unknown>, is
   return (await gateRow(fixture, "settings-unchanged", values)).outcome;
 }
 
-describe("a config that differs from the migration's settings", () => {
+describe("a config that differs from the settings that the migration has stored", () => {
   for (const values of [NONE, { delivery: "external" }, { performanceMultiplier: 5 }])
     it(`is refused with ${JSON.stringify(values)}, but only between the stop and stage land`, async () => {
       assert.equal(await outcome(sealedInCutover(), values), "FAIL");
@@ -26,18 +26,18 @@ describe("a config that differs from the migration's settings", () => {
         assert.equal(await outcome(fixture, values), "NONE");
     });
 
-  it("may have other timeouts, more nodes and another form of the key", async () => {
+  it("is accepted if only the timeouts, the replica count and the way of unsealing differ", async () => {
     assert.equal(
       await outcome(sealedInCutover(), { podTimeoutSeconds: 900, replicas: 5, unseal: "people" }),
       "PASS",
     );
   });
 
-  it("is not held to settings that were first stored after the stop", async () => {
+  it("is accepted if the settings were first stored after the stop", async () => {
     assert.equal(await outcome(sealedInCutover(), { performanceMultiplier: 5 }, true), "PASS");
   });
 
-  it("is refused from the journal alone, with the commands that correct it", async () => {
+  it("is refused even if only the journal shows the migration method, with the commands that correct the config", async () => {
     const text = await gateFindings(sealedInCutover(), NONE);
     assert.match(
       text,

@@ -18,7 +18,7 @@ import { tempFolder } from "../../../../support/tempFolder";
 const STANZA = 'seal "static" {\n  current_key_id = "1"\n  current_key = "file:///openbao/seal/key"\n}\n';
 const HARDEN = { stage: "harden", harden: { seal: { stanza: STANZA }, keepKeyIn: "key" } };
 
-/** All has landed, and a run was killed while it changed the seal. */
+/** Returns a cluster after stage land, in which a run was killed while it changed the seal. */
 function changing(): GateFixture {
   const fixture = raftFixture();
   fixture.patch(RELEASE, {
@@ -40,10 +40,10 @@ async function blocking(fixture: GateFixture, more: object = {}): Promise<string
     .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
 }
 
-describe("the gate lets a killed run of stage harden go on (I45)", () => {
-  it("with all servers open", async () => assert.deepEqual(await blocking(changing()), []));
+describe("the gate lets stage harden continue after a killed run (I45)", () => {
+  it("if all servers are unsealed", async () => assert.deepEqual(await blocking(changing()), []));
 
-  it("with the first server restarted, sealed, and waiting for the old key", async () => {
+  it("if the first server has restarted, and is sealed until it gets the old key", async () => {
     const fixture = changing();
     const first = fixture.servers["openbao-0"]!;
     Object.assign(first, { health: 503, isLeader: false });
@@ -52,19 +52,19 @@ describe("the gate lets a killed run of stage harden go on (I45)", () => {
     assert.deepEqual(await blocking(fixture), []);
   });
 
-  it("with a literal token in the seal's values, which an earlier release accepted", async () => {
+  it("if the seal's Helm values contain a literal token, which an earlier release accepted", async () => {
     const values = join(tempFolder("seal"), "values.yaml");
     writeFileSync(values, "server: { extraEnvironmentVars: { BAO_TOKEN: a } }");
     assert.deepEqual(await blocking(changing(), { seal: { stanza: STANZA, values } }), []);
   });
 
-  it("with leases, which only the last step minds", async () => {
+  it("if there are leases, which matter only to the last step", async () => {
     const fixture = changing();
     fixture.servers["openbao-0"]!.leases = 1;
     assert.deepEqual(await blocking(fixture, { rootToken: "revoke" }), []);
   });
 
-  it("with the first server out of reach of its new key", async () => {
+  it("if the first server is down because it cannot reach its new seal's key", async () => {
     const fixture = changing();
     Object.assign(fixture.servers["openbao-0"]!, { up: false, isLeader: false });
     Object.assign(fixture.servers["openbao-1"]!, { health: 200, isLeader: true });
@@ -72,7 +72,7 @@ describe("the gate lets a killed run of stage harden go on (I45)", () => {
   });
 });
 
-describe("the token for the key shares of people (F27)", () => {
+describe("the check token-rights, if stage harden is to make key shares (F27),", () => {
   const shares = { pgpKeys: ["ada.gpg", "bo.gpg"], needed: 2, file: "shares" };
   const asked = { ...configOf({ stage: "land" }), stage: "harden" as const, harden: { shares } };
   const permissions = Object.fromEntries(
@@ -86,10 +86,10 @@ describe("the token for the key shares of people (F27)", () => {
     return check.judge(await fixture.readState(asked), config).found;
   }
 
-  it("must be a root token, which the first preview asks for", async () =>
+  it("requires a root token", async () =>
     assert.equal(await found(asked), "sys/policies/acl/check-key-share needs root, has nothing"));
 
-  it("is not asked for with a new seal, or where the key Secret has another one than the program", async () => {
+  it("does not require a root token without harden.shares, or if the program uses a token file", async () => {
     assert.equal(await found({ ...asked, harden: {} }), "the token has all required capabilities");
     assert.equal(
       await found({ ...asked, tokenFile: "/home/me/.vault-token" }),

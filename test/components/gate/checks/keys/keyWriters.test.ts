@@ -26,7 +26,7 @@ describe("the advice for a key Secret that another tool writes (I49)", () => {
     ["Helm", writtenBy("helm"), /its values have the right keys/],
     ["another operator", { ownerReferences: [{ kind: "SealedSecret", name: "keys" }] }, /SealedSecret keys/],
   ] as const)
-    it(`is about ${tool}, and not about Flux`, async () => {
+    it(`is specific to ${tool}, and does not mention Flux, if ${tool} writes the Secret`, async () => {
       const remedy = await remedyFor(metadata);
       assert.match(remedy, advice);
       assert.doesNotMatch(remedy, /flux/i);

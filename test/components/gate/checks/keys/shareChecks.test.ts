@@ -21,7 +21,7 @@ import { STEP_KEY } from "../../../../support/fixtures/stepContext";
 const SHARES = keyShares();
 const WHOLE = JSON.stringify({ unseal_keys_hex: SHARES, root_token: ROOT_TOKEN });
 
-/** A healthy source without a key Secret. */
+/** Returns a healthy source without a key Secret. */
 function source(seal: object = { t: 2, n: 3 }): GateFixture {
   const fixture = standaloneFixture();
   Object.assign(fixture.servers["openbao-0"]!.seal, seal);
@@ -60,10 +60,10 @@ describe("the gate with a key file", () => {
     ["more shares than the server has", WHOLE, { t: 2, n: 2 }, /^key-file: .*the server has only 2, .*$/],
     ["shares with another threshold", WHOLE, { t: 3, n: 5 }, /^key-file: .*lower threshold.*$/],
     ["a mistyped share", withToken(mistyped), { t: 2, n: 3 }, /^key-file: .*one is mistyped.*$/],
-    ["other content", "dear diary", { t: 2, n: 3 }, /^key-file: .*neither a single key.*$/],
+    ["content that is not a key", "dear diary", { t: 2, n: 3 }, /^key-file: .*neither a single key.*$/],
     ["no token", SHARES.join("\n"), { t: 2, n: 3 }, /^root-token-shape: .*contains no root token.*$/m],
   ] as const)
-    it(`finds ${what} in the first preview`, async () => {
+    it(`reports in the first preview that the file has ${what}`, async () => {
       const { failed, text } = await preview(source(seal), keyFileWith(content));
       assert.match(failed, found);
       assert.doesNotMatch(text, /diary/);
@@ -74,14 +74,14 @@ describe("the gate with a key file", () => {
     assert.match(text, /OpenBao rejects the token in the key file.*config key tokenFile/s);
   });
 
-  it("uses only the token with auto-unseal", async () => {
+  it("needs only the token in the file if the server uses auto-unseal", async () => {
     const fixture = source({ type: "awskms", recovery_seal: true, t: 3, n: 5 });
     const { text, failed } = await preview(fixture, keyFileWith(JSON.stringify({ root_token: ROOT_TOKEN })));
     assert.equal(failed, "");
     assert.doesNotMatch(text, /will not unseal themselves/);
   });
 
-  it("compares the file with the tested key, and has the test repeated when the file changes", async () => {
+  it("reports a key in the file that is not the tested key, and has the key tested again when the file changes", async () => {
     const file = keyFileWith(WHOLE);
     const provenWith = (key: string) => {
       const fixture = source();
@@ -96,12 +96,12 @@ describe("the gate with a key file", () => {
     assert.notDeepEqual(keySecretVersion(other.state), keySecretVersion(same.state));
   });
 
-  it("points to the file when the server is sealed", async () => {
+  it("advises to unseal a sealed server with the key in the file", async () => {
     const { text } = await preview(source({ t: 2, n: 3, sealed: true }), keyFileWith(WHOLE));
     assert.match(text, /To unseal with the key in the key file "[^"]*init.txt"/);
   });
 
-  it("accepts a rehearsal whose key file is elsewhere, and gives the steps only the path", async () => {
+  it("accepts a rehearsal whose key file has another path, and gives the steps only the file's path", async () => {
     const keyFile = keyFileWith(WHOLE);
     const { state } = await preview(source(), keyFile);
     assert.deepEqual(
@@ -135,7 +135,7 @@ describe("the config key keyFile", () => {
       assert.deepEqual(findings({ ...values, keyFile: undefined }), []);
     });
 
-  it("is refused, and not shown, if it is the file's content instead of its path", () => {
+  it("is refused, without printing its value, if it contains the file's content instead of its path", () => {
     const base64 = Buffer.from(SHARES[0]!, "hex").toString("base64");
     for (const keyFile of [SHARES[0]!, base64, WHOLE, initOutput(SHARES, ROOT_TOKEN)]) {
       const found = JSON.stringify(findings({ keyFile }));

@@ -18,7 +18,7 @@ describe("a revoked or expired token (F27)", () => {
     ["before the migration", standaloneFixture],
     ["on Raft", () => raftFixtureAfter("replicas")],
   ] as const)
-    it(`is the only problem ${when}, and no printed command needs a token`, async () => {
+    it(`is the gate's only finding ${when}, and none of the printed commands needs a token`, async () => {
       const findings = await gateFindings(withRevokedToken(fixture()), { stage: "verify" });
       const [problems = ""] = findings.split(/^(?:Warnings|Fix these before)/m);
       assert.deepEqual(problems.match(/(?<=^- )[\w-]+/gm), ["token-rights"], findings);
@@ -26,7 +26,7 @@ describe("a revoked or expired token (F27)", () => {
       assert.doesNotMatch(findings, /has nothing|bao policy/);
     });
 
-  it("warns against a restart if the store would be lost", async () => {
+  it("gets a remedy that warns against a restart if the store is on an emptyDir volume", async () => {
     const fixture = onOwnVolume(standaloneFixture(), { name: "store", emptyDir: {} });
     assert.match(
       await gateFindings(withRevokedToken(fixture, "2.6.2")),
@@ -41,7 +41,7 @@ describe("a revoked or expired token (F27)", () => {
     ["2.5.10", true],
     ["2.6.2", true],
   ] as const)
-    it(`is replaced ${needsRestart ? "with" : "without"} a restart on OpenBao ${version}`, async () => {
+    it(`gets a remedy that makes a new token ${needsRestart ? "with" : "without"} a restart on OpenBao ${version}`, async () => {
       const findings = await gateFindings(withRevokedToken(standaloneFixture(), version));
       assert.match(findings, /security\.md#if-you-have-no-valid-token/);
       assert.equal(findings.includes("a setting in the listener, and a restart"), needsRestart);

@@ -48,7 +48,7 @@ async function judge(fixture: GateFixture, id = "unsealers", values: object = {}
   return { line: `${outcome} ${judgement.found}`, remedy, report };
 }
 
-describe("check unsealers", () => {
+describe("the check unsealers", () => {
   const spec = job(running(UNSEAL));
   for (const [title, path, object] of [
     ["CronJob x", `${BATCH}/cronjobs/x`, cron(running(UNSEAL))],
@@ -68,7 +68,7 @@ describe("check unsealers", () => {
       { spec, metadata: { namespace: "ops" } },
     ],
   ] as const)
-    it(`finds ${title} in the first preview`, async () => {
+    it(`warns in the first preview that ${title} unseals through the Service`, async () => {
       const { line } = await judge(withObjects({ [path]: object }));
       assert.equal(line, `WARN ${title} unseals through the Service openbao`);
     });
@@ -81,77 +81,121 @@ describe("check unsealers", () => {
   const loop = (list: string) =>
     `for i in ${list}; do bao operator unseal -address=http://openbao-$i.openbao-internal:8200; done`;
   for (const [title, container, expected] of [
-    ["the active Service", running(UNSEAL, "https://openbao-active:8200"), /^WARN.*Service openbao-active$/],
     [
-      "the headless Service",
+      "warns about an unsealer that uses the active Service",
+      running(UNSEAL, "https://openbao-active:8200"),
+      /^WARN.*Service openbao-active$/,
+    ],
+    [
+      "warns about an unsealer that uses the headless Service",
       running(UNSEAL, "http://openbao-internal:8200"),
       /^WARN.*Service openbao-internal$/,
     ],
-    ["the first pod", running(UNSEAL, "http://openbao-0.openbao-internal:8200"), /^WARN.*only openbao-0$/],
-    ["kubectl exec", { command: ["kubectl", "exec", "openbao-0", "--", UNSEAL] }, /^WARN.*only openbao-0$/],
-    ["the HTTP API", running('curl -d @/k "${BAO_ADDR}/v1/sys/unseal"'), /^WARN.*Service openbao$/],
     [
-      "a password in the address",
+      "warns about an unsealer that reaches only the first pod",
+      running(UNSEAL, "http://openbao-0.openbao-internal:8200"),
+      /^WARN.*only openbao-0$/,
+    ],
+    [
+      "warns about an unsealer that uses kubectl exec on the first pod only",
+      { command: ["kubectl", "exec", "openbao-0", "--", UNSEAL] },
+      /^WARN.*only openbao-0$/,
+    ],
+    [
+      "warns about an unsealer that calls the HTTP API through the Service",
+      running('curl -d @/k "${BAO_ADDR}/v1/sys/unseal"'),
+      /^WARN.*Service openbao$/,
+    ],
+    [
+      "warns about an unsealer with a password in the Service's address, without printing the password",
       running(UNSEAL, `http://u:${UNSEAL_KEY}@openbao`),
       /^WARN.*Service openbao$/,
     ],
     [
-      "Kubernetes' variable",
+      "warns about an unsealer that gets a Service's address from Kubernetes' SERVICE_HOST variable",
       running("curl http://$OPENBAO_UI_SERVICE_HOST/v1/sys/unseal"),
       /^WARN.*openbao-ui$/,
     ],
     [
-      "Python",
+      "warns about an unsealer in Python that uses the Service",
       running('hvac.Client(os.environ["BAO_ADDR"]).sys.submit_unseal_key(k)'),
       /^WARN.*Service openbao$/,
     ],
-    ["bank-vaults", tool("ghcr.io/bank-vaults/bank-vaults:v1", SERVICE), /^WARN.*Service openbao$/],
     [
-      "a tool with each address",
+      "warns about bank-vaults if it uses the Service",
+      tool("ghcr.io/bank-vaults/bank-vaults:v1", SERVICE),
+      /^WARN.*Service openbao$/,
+    ],
+    [
+      "accepts an unseal tool that has the address of each pod",
       tool("x/vault-unseal", [0, 1, 2].map((n) => `http://openbao-${n}.openbao-internal:8200`).join()),
       /^PASS CronJob/,
     ],
     [
-      "a tool with a Service and a selector",
+      "warns about an unseal tool that has a Service's address and a label selector",
       tool("x/vault-autounseal", `${SERVICE} label_selector=a`),
       /^WARN.*Service openbao$/,
     ],
-    ["an address in a Secret", { command: [UNSEAL] }, /^WARN.*could not be determined$/],
-    ["a loop over too few pods", running(loop("0 1")), /^WARN.*only openbao-0 and openbao-1$/],
-    ["a loop over all pods", running(loop("$(seq 0 2)")), /^PASS CronJob/],
     [
-      "a wait for the Service before the loop",
+      "warns about an unsealer whose address cannot be determined",
+      { command: [UNSEAL] },
+      /^WARN.*could not be determined$/,
+    ],
+    [
+      "warns about an unsealer that loops over too few pods",
+      running(loop("0 1")),
+      /^WARN.*only openbao-0 and openbao-1$/,
+    ],
+    ["accepts an unsealer that loops over all pods", running(loop("$(seq 0 2)")), /^PASS CronJob/],
+    [
+      "warns about an unsealer that waits for the Service before it loops over all pods",
       running(`until curl $BAO_ADDR; do :; done\n${loop("0 1 2")}`),
       /^WARN.*Service openbao$/,
     ],
-    ["a use of the Service after the loop", running(`${loop("0 1 2")}\ncurl $BAO_ADDR`), /^PASS CronJob/],
     [
-      "a search for the pods",
+      "accepts an unsealer that uses the Service only after it has looped over all pods",
+      running(`${loop("0 1 2")}\ncurl $BAO_ADDR`),
+      /^PASS CronJob/,
+    ],
+    [
+      "accepts an unsealer that loops over the pods that kubectl finds by label",
       { command: [`for p in $(kubectl get pods -l a=b -o name); do kubectl exec $p -- ${UNSEAL}; done`] },
       /^PASS CronJob/,
     ],
     [
-      "a look at the pods before the Service is used",
+      "warns about an unsealer that lists the pods, but then uses the active Service",
       running(`kubectl get pods -l a=b\n${UNSEAL}`, "http://openbao-active"),
       /^WARN.*openbao-active$/,
     ],
     [
-      "a policy and hints",
+      "ignores a script that mentions unsealing only in printed hints and in a policy",
       running(`echo Run ${UNSEAL}; printf '%s' "${UNSEAL} (twice)"\npath "sys/unseal" {}`),
       /^PASS none$/,
     ],
-    ["a key from printf", running('printf %s "$K" | bao write sys/unseal key=-'), /^WARN.*Service openbao$/],
     [
-      "the first pod of a search",
+      "warns about an unsealer that pipes the key from printf to the Service",
+      running('printf %s "$K" | bao write sys/unseal key=-'),
+      /^WARN.*Service openbao$/,
+    ],
+    [
+      "warns about an unsealer that takes only the first pod that kubectl finds",
       { command: [`kubectl exec $(kubectl get pods -l a=b -o name | head -1) -- ${UNSEAL}`] },
       /^WARN.*only openbao-0$/,
     ],
-    ["another server", running(UNSEAL, "http://openbao.transit.svc:8200"), /^PASS none$/],
-    ["a comment and a message", running(`# ${UNSEAL}\necho "Run ${UNSEAL}"`), /^PASS none$/],
+    [
+      "ignores an unsealer of a server in another namespace",
+      running(UNSEAL, "http://openbao.transit.svc:8200"),
+      /^PASS none$/,
+    ],
+    [
+      "ignores a script that mentions unsealing only in a comment and in a message",
+      running(`# ${UNSEAL}\necho "Run ${UNSEAL}"`),
+      /^PASS none$/,
+    ],
   ] as const)
-    it(`judges ${title}`, async () => assert.match((await judge(withCron(container))).line, expected));
+    it(`${title}`, async () => assert.match((await judge(withCron(container))).line, expected));
 
-  it("follows an Ingress, which also fails a single node", async () => {
+  it("warns about an unsealer that reaches the Service through an Ingress, even with a single replica", async () => {
     const rules = [
       { host: "bao.example.org", http: { paths: [{ backend: { service: { name: "openbao" } } }] } },
     ];
@@ -164,7 +208,7 @@ describe("check unsealers", () => {
     assert.match(await alone(SERVICE), /^PASS/);
   });
 
-  it("reads the script that a workload runs, and its address, from ConfigMaps", async () => {
+  it("reads a workload's script and its server address from ConfigMaps", async () => {
     const runs = (file: string) =>
       template({
         volumes: [{ name: "s", configMap: { name: "scripts" } }],
@@ -187,7 +231,7 @@ describe("check unsealers", () => {
     assert.equal((await judge(fixture)).line, "WARN Deployment x unseals through the Service openbao");
   });
 
-  it("tells a sidecar that uses a Service to use its own pod", async () => {
+  it("advises a sidecar that unseals through a Service to use 127.0.0.1", async () => {
     const fixture = standaloneFixture();
     const server = { name: "openbao", lifecycle: { postStart: { exec: { command: [UNSEAL] } } } };
     fixture.patch(STATEFUL_SET, template({ containers: [server, running(UNSEAL)] }));
@@ -196,7 +240,7 @@ describe("check unsealers", () => {
     assert.match(remedyText(remedy, PLACE), /127\.0\.0\.1/);
   });
 
-  it("says what it may not read, and finds a Deployment by its pod", async () => {
+  it("warns if it may not list the Deployments of other namespaces, and still finds a Deployment by its pod", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/apps/v1/deployments", 403, "Forbidden");
     const { line, report } = await judge(fixture);
@@ -210,7 +254,7 @@ describe("check unsealers", () => {
     assert.match((await judge(fixture)).line, /^WARN Deployment x unseals .*; the search left out/);
   });
 
-  it("only warns during a migration, and accepts its own remedy despite the old Jobs and pods", async () => {
+  it("only warns during a migration, and passes once the CronJob has the remedy's script, despite its old Jobs and pods", async () => {
     const ownedBy = (kind: string, name: string) => ({ ownerReferences: [{ kind, name }] });
     const fixture = withObjects(
       {
@@ -232,19 +276,19 @@ describe("check unsealers", () => {
     assert.match((await judge(withCron(running(script.join("\n")), fixture))).line, /^PASS CronJob x/);
   });
 
-  it("does not let a run of the unsealer's CronJob stop the cutover", async () => {
+  it("keeps a running Job of the unsealer's CronJob from blocking the cutover as an active Job", async () => {
     const metadata = { ownerReferences: [{ kind: "CronJob", name: "x" }] };
     const jobs = { [`${BATCH}/jobs/x-1`]: { spec, metadata }, [`${BATCH}/jobs/seed`]: { spec } };
     const { line } = await judge(withObjects(jobs, withCron(running(UNSEAL))), "active-jobs");
     assert.equal(line, "LATER seed");
   });
 
-  it("ignores a pod that unsealed once", async () => {
+  it("ignores a finished pod that once unsealed the server", async () => {
     const pod = { ...spec.template, status: { phase: "Succeeded" } };
     assert.equal((await judge(withObjects({ [`${NS}/pods/x`]: pod }))).line, "PASS none");
   });
 
-  it("accepts the manual's example", async () => {
+  it("accepts the example unsealer in docs/unsealers.md", async () => {
     const text = /```yaml\n([^`]*)/.exec(readFileSync("docs/unsealers.md", "utf8"))![1]!;
     const example = parse(text.replace(/bao-openbao|secrets/g, "openbao")) as object;
     assert.match(
@@ -253,7 +297,7 @@ describe("check unsealers", () => {
     );
   });
 
-  it("accepts a waiver of the check that advised the active Service", async () => {
+  it("does not reject a waiver of the former check plain-service-clients", async () => {
     const waivers = [
       { check: "plain-service-clients", reason: "Our clients repeat their requests", expires: "2026-12-01" },
     ];
@@ -261,15 +305,15 @@ describe("check unsealers", () => {
   });
 });
 
-describe("check initialisers", () => {
-  it("finds a hook that exists only in Helm's record", async () => {
+describe("the check initialisers", () => {
+  it("finds an initialising Helm hook that exists only in Helm's release record", async () => {
     const metadata = { name: "boot", annotations: { "helm.sh/hook": "post-upgrade" } };
     const hooks = [JSON.stringify({ kind: "Job", metadata, spec: job(running("bao operator init")) })];
     const { line } = await judge(helmFixture({ hooks }), "initialisers", { delivery: "helm" });
     assert.equal(line, "WARN Job boot (a hook of Helm) initialises through the Service openbao");
   });
 
-  it("accepts only the first pod", async () => {
+  it("accepts a CronJob that initialises only the first pod, and warns if it initialises each pod", async () => {
     const at = async (pod: string) =>
       (
         await judge(
@@ -282,14 +326,14 @@ describe("check initialisers", () => {
   });
 });
 
-describe("an unsealer with the server's name and instance", () => {
-  it("is no obstacle before the cutover, because the policy openbao-raft will not select it", async () => {
+describe("an unsealer whose pods have the server's name and instance labels", () => {
+  it("passes the check before the cutover, because the NetworkPolicy openbao-raft will not select it", async () => {
     const fixture = standaloneFixture();
     plantLabelledUnsealer(fixture);
     assert.match((await judge(fixture)).line, /^PASS/);
   });
 
-  it("gets a warning while only the policy of an earlier release selects it", async () => {
+  it("gets a warning while the only NetworkPolicy that selects it is the openbao-raft of an earlier release", async () => {
     const fixture = raftFixture();
     plantLabelledUnsealer(fixture);
     assert.match((await judge(fixture)).line, /^WARN the policy openbao-raft also selects/);

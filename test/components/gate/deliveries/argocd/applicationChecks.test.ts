@@ -13,7 +13,7 @@ import { gitTemplate } from "../../../../support/fixtures/gitTemplate";
 const ROOT = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/root";
 const FIRST_PREVIEW = { stage: "network", delivery: "argocd" };
 
-/** @param enabled the field of the child's automatic sync, as Git has it */
+/** @param enabled the child Application's `automated.enabled`, as Git has it */
 function withParent(spec: object = {}, enabled: true | null = true) {
   const fixture = argocdSource().patch(APPLICATION, { spec: { syncPolicy: { automated: { enabled } } } });
   fixture.kube.put(ROOT, {
@@ -29,7 +29,7 @@ describe("the gate with delivery argocd", () => {
     assert.equal((await gateRow(argocdSource(), "delivery-fits", { delivery: "argocd" })).blocked, false);
   });
 
-  it("accepts an ordinary parent Application, but not one that replaces its children", async () => {
+  it("accepts an ordinary parent Application, but not one with the sync option Replace=true", async () => {
     const outcome = async (syncOptions: string[]) =>
       (await gateRow(withParent({ syncPolicy: { syncOptions } }, null), "application-parent", FIRST_PREVIEW))
         .outcome;
@@ -51,7 +51,7 @@ describe("the gate with delivery argocd", () => {
     assert.deepEqual([await outcome("commit-0"), await outcome("older")], ["PASS", "FAIL"]);
   });
 
-  it("refuses a parent that sets automated.enabled in the first preview, and accepts it with the lines of the remedy", async () => {
+  it("refuses a parent Application that sets automated.enabled, and accepts it once it has the lines of the remedy", async () => {
     const { report } = await withParent().gate(configOf(FIRST_PREVIEW));
     const { outcome, remedy } = report.rows.find(({ check }) => check.id === "application-parent")!;
     assert.equal(outcome, "FAIL");
@@ -62,7 +62,7 @@ describe("the gate with delivery argocd", () => {
     assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "PASS");
   });
 
-  it("refuses a parent that ignores only the sync policy of another Application", async () => {
+  it("refuses a parent Application that ignores differences only in the sync policy of another Application", async () => {
     const rule = {
       group: "argoproj.io",
       kind: "Application",
@@ -76,7 +76,7 @@ describe("the gate with delivery argocd", () => {
     assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "FAIL");
   });
 
-  it("accepts any parent if the Application has no automatic sync", async () => {
+  it("accepts any parent if OpenBao's Application has no automatic sync", async () => {
     const fixture = withParent().patch(APPLICATION, { spec: { syncPolicy: null } });
     assert.equal((await gateRow(fixture, "application-parent", FIRST_PREVIEW)).outcome, "PASS");
   });
@@ -86,11 +86,11 @@ describe("the gate with delivery argocd", () => {
     assert.match(await gateFindings(fixture, FIRST_PREVIEW), /has no Helm\s+source[^]*delivery external/);
   });
 
-  it("advises delivery argocd to a config that has the default delivery", async () => {
+  it("advises to set that delivery if Argo CD deploys the server and the config still has the default", async () => {
     assert.match(await gateFindings(argocdSource()), /openbao-migration:delivery argocd/);
   });
 
-  it("tries the edit of stage land on the Application's manifest", async () => {
+  it("tries the edit of stage land on the file in git.application, and reports a file that lacks the Application", async () => {
     const checkout = gitTemplate("application", (folder, git) => {
       writeFileSync(join(folder, "app.yaml"), stringify({ kind: "Application", ...helmApplication() }));
       writeFileSync(join(folder, "other.yaml"), "kind: ConfigMap\n");
@@ -104,7 +104,7 @@ describe("the gate with delivery argocd", () => {
     assert.match((await row("other.yaml")).found, /has no Application openbao/);
   });
 
-  it("says before the cutover that syncs are blocked", async () => {
+  it("says before the cutover that Argo CD's syncs will be blocked until stage land", async () => {
     const config = configOf({ stage: "cutover", delivery: "argocd" });
     const { lines } = briefingOf(await argocdSource().readState(config), config);
     assert.match(lines.join(" ").replace(/ +/g, " "), /Argo CD.* syncs are blocked.* until stage land/);

@@ -14,24 +14,24 @@ async function verdict(syncPolicy: object | undefined, namespace = "openbao") {
   return argoChecks[0]!.judge(await fixture.readState(), configOf());
 }
 
-describe("gate check argo-applications (I1, I38, F53)", () => {
+describe("the check argo-applications (I1, I38, F53)", () => {
   for (const [title, policy] of [
     ["no sync policy", undefined],
-    ["a policy without automated", { syncOptions: ["CreateNamespace=true"] }],
+    ["a sync policy without automated", { syncOptions: ["CreateNamespace=true"] }],
     ["automated: null", { automated: null }],
     ["automated.enabled: false", { automated: { enabled: false, prune: true } }],
   ] as const) {
-    it(`lets a paused one pass and names it: ${title}`, async () => {
+    it(`passes, and names the Application as paused, if it has ${title}`, async () => {
       const { verdict: said, found } = await verdict(policy);
       assert.deepEqual([said, found], ["pass", "paused: argocd/bao"]);
     });
   }
 
-  it("stops for an empty automated, which is on", async () => {
+  it("fails for an empty `automated`, which turns the automatic sync on", async () => {
     assert.equal((await verdict({ automated: {} })).verdict, "fail");
   });
 
-  it("leaves Applications of other namespaces alone", async () => {
+  it("ignores Applications that deploy to other namespaces", async () => {
     assert.deepEqual(await verdict({ automated: {} }, "apps").then(({ found }) => found), "none");
   });
 
@@ -40,15 +40,15 @@ describe("gate check argo-applications (I1, I38, F53)", () => {
     assert.equal(judgement.verdict, "not-applicable");
   });
 
-  it("is not known, and so stops, when Applications may not be listed", async () => {
+  it("has an unknown verdict if Applications may not be listed", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/argoproj.io/v1alpha1/applications", 403, "Forbidden");
     assert.equal(argoChecks[0]!.judge(await fixture.readState(), configOf()).verdict, "unknown");
   });
 });
 
-describe("gate check argo-sync, where another Application makes that of the server (F53)", () => {
-  /** As Argo CD 3.5 writes it, with the sync options and the ignored differences of the parent. */
+describe("the check argo-sync, if a parent Application manages the server's Application (F53),", () => {
+  /** Returns the finding for a parent with this spec. The objects are as Argo CD 3.5 writes them. */
   async function found(spec: object, metadata: object = {}): Promise<string> {
     const fixture = externalSource();
     fixture.kube.put(APPLICATION, application({ automated: {} }, metadata));
@@ -67,14 +67,14 @@ describe("gate check argo-sync, where another Application makes that of the serv
     { group: "argoproj.io", kind: "Application", jsonPointers: ["/spec/syncPolicy/automated"] },
   ];
 
-  it("stops for one that syncs by itself, whatever label or annotation Argo CD marks its objects with", async () => {
+  it("reports a parent with automatic sync, even if no label or annotation on the child names that parent", async () => {
     assert.match(
       await found({ syncPolicy: { automated } }),
       /Application argocd\/root would turn the automated sync of/,
     );
   });
 
-  it("lets one pass that leaves the sync policy alone", async () => {
+  it("accepts a parent that ignores differences in the child's sync policy, but only with RespectIgnoreDifferences", async () => {
     const syncPolicy = { automated, syncOptions: ["RespectIgnoreDifferences=true"] };
     assert.equal(await found({ syncPolicy, ignoreDifferences }), "argocd/openbao");
     assert.match(
@@ -83,7 +83,7 @@ describe("gate check argo-sync, where another Application makes that of the serv
     );
   });
 
-  it("does not take an Application for its own parent that has its name as a label", async () => {
+  it("does not mistake an Application for its own parent if it has its own name as the instance label", async () => {
     const labels = { "app.kubernetes.io/instance": "openbao" };
     assert.equal(await found({}, { labels }), "argocd/openbao");
   });

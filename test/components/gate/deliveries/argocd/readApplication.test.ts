@@ -10,8 +10,8 @@ import { gateFindings } from "../../../../support/gateRow";
 const findings = async (fixture: ReturnType<typeof argocdSource>) =>
   (await gateFindings(fixture, { delivery: "argocd" })).replace(/\s+/g, " ");
 
-describe("a server config that selects another storage, with delivery argocd", () => {
-  it("is overridden in Git if the Application is not paused", async () => {
+describe("the remedy for Raft values that arrive too early, with delivery argocd,", () => {
+  it("is to override the values in Git for this cluster, if the Application is not paused", async () => {
     assert.match(await findings(withRaftValues(argocdSource())), /only this cluster's Application reads/);
   });
 
@@ -24,13 +24,13 @@ describe("a server config that selects another storage, with delivery argocd", (
       'the user "colleague" synced',
     ],
     [
-      "a sync by kubectl has kept fields of this program's",
+      "a colleague's sync by kubectl has kept fields of this program's last sync",
       ended({ ...OWN, initiatedBy: { username: "colleague" } }),
       'the user "colleague" synced',
     ],
     ["the paused Application shows no other sync", ended(OWN), "has edited the server's objects"],
   ] as const)
-    it(`is undone by the command repair if ${title}`, async () => {
+    it(`is to pause the Application again and run the command repair, if ${title}`, async () => {
       const fixture = withRaftValues(argocdSource());
       fixture.kube.put(pauseSecretPath("openbao"), {
         data: secretData(PIN_KEY, {

@@ -30,7 +30,7 @@ const remedyFor = async (kube: FakeKube): Promise<string> =>
     namespace: "openbao",
   });
 
-describe("the policies in the way of the pause (F54)", () => {
+describe("the admission policies that would prevent pausing the HelmRelease (F54)", () => {
   it("are all named at once, each with the entry that exempts the HelmRelease", async () => {
     const text = await remedyFor(withCel({}, withRule({})));
     assert.match(text, /exclude\.any of rule retries in ClusterPolicy a:\n {2}- resources:[^]*- store\n/);
@@ -43,9 +43,13 @@ describe("the policies in the way of the pause (F54)", () => {
     "a rule for other namespaces": withRule({ match: { resources: { namespaces: ["shop-*"] } } }),
     "a rule for another kind": withRule({ match: { resources: { kinds: ["Kustomization"] } } }),
     "a rule that only reports": withRule({ validate: { ...RULE.validate, failureAction: "Audit" } }),
-    "a rule that exempts it": withRule({ exclude: { any: [{ resources: { namespaces: ["open*"] } }] } }),
-    "a policy in CEL that exempts it": withCel({ matchConditions: [{ expression: EXEMPTION }] }),
-    "a policy in CEL about other fields": withCel({
+    "a rule that exempts the HelmRelease": withRule({
+      exclude: { any: [{ resources: { namespaces: ["open*"] } }] },
+    }),
+    "a ValidatingAdmissionPolicy that exempts the HelmRelease": withCel({
+      matchConditions: [{ expression: EXEMPTION }],
+    }),
+    "a ValidatingAdmissionPolicy about other fields": withCel({
       validations: [{ expression: "has(object.spec.timeout)" }],
     }),
   }))
@@ -53,7 +57,7 @@ describe("the policies in the way of the pause (F54)", () => {
       assert.deepEqual(await readPausePolicies(kube, RELEASE), []);
     });
 
-  it("include a rule whose exemption depends on a label or a user, and the remedy minds its form", async () => {
+  it("include a rule whose exemption depends on a label or a user, and the remedy fits the form of its exclude", async () => {
     const byLabel = { resources: { namespaces: ["openbao"], selector: { matchLabels: { a: "b" } } } };
     const byUser = { resources: { namespaces: ["openbao"] }, subjects: [{ kind: "User", name: "ann" }] };
     const listed = await remedyFor(withRule({ exclude: { any: [byLabel, byUser], resources: {} } }));
@@ -62,7 +66,7 @@ describe("the policies in the way of the pause (F54)", () => {
     assert.match(await remedyFor(withRule({ exclude: byLabel })), /present exclude of rule retries/);
   });
 
-  it("are described in general to a user who may not list them", async () => {
+  it("are described in general terms if the user may not list them", async () => {
     const kube = withRule({}).fail("list", KYVERNO, 403).fail("get", KYVERNO, 403);
     assert.match(await remedyFor(kube), /each policy that sets .*, and from each that requires it/);
   });

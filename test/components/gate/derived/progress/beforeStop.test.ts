@@ -27,7 +27,7 @@ const merged = () => activeEndpoints(withRaftValues(askedSource()), ["openbao-0"
 const withoutRetain = (fixture: GateFixture) =>
   fixture.patch("/api/v1/persistentvolumes/pv-data-0", { spec: { persistentVolumeReclaimPolicy: "Delete" } });
 
-/** Returns the checks whose outcome in the second cluster differs from a verdict in the first. */
+/** Returns the checks whose outcome in the second cluster differs from that in the first. */
 async function changedChecks(first: GateFixture, second: GateFixture, values: Record<string, unknown>) {
   const [before, after] = await Promise.all([first.gate(configOf(values)), second.gate(configOf(values))]);
   assert.equal(blocks(before.report), false);
@@ -38,15 +38,15 @@ async function changedChecks(first: GateFixture, second: GateFixture, values: Re
 }
 
 describe("the checks of a run that continues a cutover before the stop", () => {
-  it("are those of the first run while the values are not merged", async () => {
+  it("have the same outcomes as in the first run while the Raft values are not merged", async () => {
     assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), []);
   });
 
-  it("are those of the first run after a slow merge", async () => {
+  it("have the same outcomes as in the first run after the Raft values were merged late", async () => {
     assert.deepEqual(await changedChecks(beforeCutover(externalSource()), merged(), EXTERNAL), []);
   });
 
-  it("leave an edit to the steps once the values for Raft are applied", async () => {
+  it("report a manually edited Service only until the values for Raft are applied", async () => {
     const manifest =
       "{ apiVersion: v1, kind: Service, metadata: { name: openbao-ui }, spec: { type: ClusterIP } }";
     const fixture = withJournal(openPolicy(standaloneFixture()), [
@@ -67,13 +67,13 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     assert.equal(await outcomeWith({ standalone: { enabled: false }, ha }), "NONE");
   });
 
-  it("find that the merged values have created no Service for the leader", async () => {
+  it("fail if the merged values have not created the active Service", async () => {
     const fixture = merged();
     fixture.kube.drop(`${NS}/services/openbao-active`);
     assert.equal((await gateRow(fixture, "raft-services", EXTERNAL)).outcome, "FAIL");
   });
 
-  it("warn of another change of the pod that was merged with the values", async () => {
+  it("warn about another change of the pod that was merged together with the values", async () => {
     const fixture = merged();
     type Set = { spec: { template: { spec: { containers: object[] } } } };
     const { containers } = fixture.kube.peek<Set>(STATEFUL_SET)!.spec.template.spec;
@@ -86,7 +86,7 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     assert.deepEqual([row.outcome, row.found], ["WARN", "container agent is new"]);
   });
 
-  it("are those of the first run after Flux was paused, except those of whether it can be paused", async () => {
+  it("have the same outcomes as in the first run after Flux was paused, except for the checks of whether it can be paused", async () => {
     const paused = withJournal(openPolicy(standaloneFixture()), [...UNTIL_BACKUP, ["pause", "done"]]);
     paused.patch(RELEASE, {
       metadata: { annotations: { [PAUSED_ANNOTATION]: "me" } },
@@ -119,11 +119,11 @@ describe("the checks of a run that continues a cutover before the stop", () => {
       );
     });
 
-  it("find what has changed during the wait for the merge", async () => {
+  it("fail if the volume's reclaim policy has changed to Delete during the wait for the merge", async () => {
     assert.equal((await gateRow(withoutRetain(merged()), "reclaim-policy", EXTERNAL)).outcome, "FAIL");
   });
 
-  it("do not prolong an outage, whether the step or a restart has begun it", async () => {
+  it("do not block once the server is down, whether step stop or a restart has begun the outage", async () => {
     const stopped = withJournal(merged(), UNTIL_STOP).patch(STATEFUL_SET, { spec: { replicas: 0 } });
     stopped.kube.drop(`${NS}/pods/openbao-0`);
     for (const fixture of [stopped, crashing(merged(), "invalid database\n")]) {

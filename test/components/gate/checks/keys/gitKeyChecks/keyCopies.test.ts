@@ -15,7 +15,7 @@ const repository = gitTemplate("gate-key-copies", (folder, git) => {
   git("add", "release.yaml");
 });
 
-describe("copies of the key in Git (H6)", () => {
+describe("the check for copies of the key Secret in Git (H6)", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -47,27 +47,31 @@ describe("copies of the key in Git (H6)", () => {
     return { outcome: row?.outcome, found: row?.judgement.found ?? "", text: formatReport(report) };
   }
 
-  it("are none in a checkout without such a Secret", async () => {
+  it("passes if the checkout has no copy", async () => {
     assert.deepEqual([(await look()).outcome, (await look()).found], ["PASS", "none in Git"]);
   });
 
-  it("pass when they hold the live key, as data or as stringData", async () => {
+  it("passes if the copies contain the live key, as data or as stringData", async () => {
     add("a.yaml", secret({ data: { "unseal-key": base64(UNSEAL_KEY) } }));
     add("b.yml", `---\nkind: ConfigMap\n---\n${secret({ stringData: { "unseal-key": `${UNSEAL_KEY}\n` } })}`);
     assert.deepEqual([(await look()).outcome, (await look()).found], ["PASS", "2 equal"]);
   });
 
   const plants: [string, object, RegExp][] = [
-    ["another key", { data: { "unseal-key": base64(OTHER) } }, /k\.yaml: contains a different key/],
-    ["no key", { data: {} }, /k\.yaml: contains no key/],
     [
-      "a SOPS file, whose key nobody knows",
+      "a copy with another key",
+      { data: { "unseal-key": base64(OTHER) } },
+      /k\.yaml: contains a different key/,
+    ],
+    ["a copy without a key", { data: {} }, /k\.yaml: contains no key/],
+    [
+      "a copy that is encrypted with SOPS",
       { data: { "unseal-key": "ENC[AES256_GCM,data:x]" }, sops: { version: "3" } },
       /k\.yaml: encrypted/,
     ],
   ];
   for (const [title, fields, found] of plants) {
-    it(`warn of ${title}; without the check that goes through`, async () => {
+    it(`is the only check that warns about ${title}, and prints no key`, async () => {
       add("k.yaml", secret(fields));
       const seen = await look();
       assert.equal(seen.outcome, "WARN");
@@ -78,18 +82,18 @@ describe("copies of the key in Git (H6)", () => {
     });
   }
 
-  it("ask for a comparison by hand if they are encrypted", async () => {
+  it("asks the user to compare an encrypted copy by hand", async () => {
     add("k.yaml", secret({ data: { "unseal-key": "ENC[AES256_GCM,data:x]" }, sops: { version: "3" } }));
     assert.match((await look()).text, /compare\s+it\s+yourself/);
   });
 
-  describe("of contains different keys than the Secret in the cluster (H6, I49)", () => {
+  describe("for a copy with other keys than the Secret in the cluster (H6, I49)", () => {
     const generation = async (more: object = {}) => {
       const { outcome, found, text } = await look(checks, more, "key-copies-generation");
       return { outcome, found, text };
     };
 
-    it("stop the cutover, and a waiver with a reason lets it go on", async () => {
+    it("blocks the cutover, unless the check is waived with a reason", async () => {
       add("k.yaml", secret({ data: { "unseal-key": base64(OTHER) } }));
       const seen = await generation();
       assert.deepEqual([seen.outcome, seen.found], ["FAIL", "k.yaml: contains a different key"]);
@@ -102,7 +106,7 @@ describe("copies of the key in Git (H6)", () => {
       assert.equal((await generation({ waivers: [waiver] })).outcome, "WAIVED");
     });
 
-    it("are no matter for new keys, nor while nobody knows what an encrypted one holds", async () => {
+    it("does not block if the copy is encrypted, or if a reseed will make new keys", async () => {
       add("k.yaml", secret({ data: { "unseal-key": "ENC[AES256_GCM,data:x]" }, sops: { version: "3" } }));
       assert.equal((await generation()).outcome, "PASS");
       add("k.yaml", secret({ data: { "unseal-key": base64(OTHER) } }));
@@ -111,7 +115,7 @@ describe("copies of the key in Git (H6)", () => {
     });
   });
 
-  it("are not looked for behind a link that leads out", async () => {
+  it("does not follow a symbolic link that leads out of the checkout", async () => {
     const outside = tempFolder("gate-outside");
     writeFileSync(join(outside, "s.yaml"), secret({ data: { "unseal-key": base64(OTHER) } }));
     symlinkSync(join(outside, "s.yaml"), join(folder, "openbao-unseal.yaml"));
@@ -119,7 +123,7 @@ describe("copies of the key in Git (H6)", () => {
     assert.equal((await look()).outcome, "PASS");
   });
 
-  it("are not known when the folder is no repository, and do not end the program", async () => {
+  it("warns, and does not crash, if the folder is not a Git repository", async () => {
     rmSync(join(folder, ".git"), { recursive: true });
     assert.equal((await look()).outcome, "WARN");
   });

@@ -30,7 +30,7 @@ const repository = gitTemplate("gate-git-key", (folder, git) => {
   git("commit", "-q", "-m", "test");
 });
 
-describe("the encrypted copy of the keys in Git (H6, I49)", () => {
+describe("the gate, with a SOPS-encrypted key file in Git (H6, I49),", () => {
   let folder: string;
   let sops: FakeSops;
 
@@ -78,7 +78,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     };
   }
 
-  it("passes when it holds the live keys", async () => {
+  it("passes if the file contains the live keys", async () => {
     await holds(LIVE);
     assert.deepEqual(await look("git-key-generation"), {
       outcome: "PASS",
@@ -87,12 +87,12 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     });
   });
 
-  it("takes the live Secret's resourceVersion, which may stand in any ciphertext, for no key in the open", async () => {
+  it("does not mistake the live Secret's resourceVersion for an unencrypted key if the same digits occur in the file", async () => {
     await holds({ ...LIVE, resourceVersion: "2026" });
     assert.equal((await look("git-key-generation")).outcome, "PASS");
   });
 
-  it("blocks another generation by name; without the check that goes through", async () => {
+  it("blocks if the file contains other keys than the cluster's Secret, and only through the check git-key-generation", async () => {
     await holds(OTHER);
     const seen = await look("git-key-generation");
     assert.equal(seen.blocks, true);
@@ -102,7 +102,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     assert.equal((await look("git-key-generation", {}, without)).blocks, false);
   });
 
-  it("blocks one that lies in the open, one that is missing, and one that nobody here can read", async () => {
+  it("rejects a file that is missing, that this machine cannot decrypt, or that has an unencrypted key", async () => {
     assert.match((await look("git-key-generation")).found, /no such file/);
     assert.match((await look("git-key-generation")).remedy!, /^Correct the path/);
     await holds(LIVE);
@@ -115,7 +115,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     assert.match((await look("git-key-generation")).remedy!, /^Correct the problem in the finding/);
   });
 
-  it("before a reseed may be missing, when sops is proved to be able to write it", async () => {
+  it("accepts a missing file before a reseed, but only if sops proves able to write it encrypted", async () => {
     assert.equal((await look("git-key-generation", RESEED)).outcome, "PASS");
     assert.equal((await look("git-key-sink", RESEED)).outcome, "PASS");
     sops.misbehave("leaves-open");
@@ -127,10 +127,14 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
   });
 
   const refused: [title: string, plant: () => unknown, found: RegExp][] = [
-    ["a detached HEAD, as many a CI checks out", () => git("checkout", "-q", "--detach"), /a detached HEAD/],
-    ["a stray file", () => writeFileSync(join(folder, "note.txt"), ""), /not committed \(note\.txt\)/],
+    ["the checkout has a detached HEAD", () => git("checkout", "-q", "--detach"), /a detached HEAD/],
     [
-      "other values in the file that nobody here can keep",
+      "the checkout has an uncommitted file",
+      () => writeFileSync(join(folder, "note.txt"), ""),
+      /not committed \(note\.txt\)/,
+    ],
+    [
+      "it has other values that this machine cannot decrypt",
       async () => {
         await holds(LIVE, { ...REF, unsealKey: "another-key" });
         sops.holdIdentity(false);
@@ -139,7 +143,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     ],
   ];
   for (const [title, plant, found] of refused) {
-    it(`could not be written with ${title}: a reseed hears it before its new keys are made (H6, I29)`, async () => {
+    it(`blocks a reseed before its new keys are made if the file cannot be written because ${title} (H6, I29)`, async () => {
       await plant();
       const sink = await look("git-key-sink", RESEED);
       assert.deepEqual([sink.outcome, sink.blocks], ["FAIL", true]);
@@ -151,7 +155,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     });
   }
 
-  it("with git.push is proved to be taken by the remote, which gets nothing yet", async () => {
+  it("tests with git.push that the remote would accept the branch, without pushing anything", async () => {
     const settings = { checkout: folder, helmRelease: "release.yaml", keySecret: FILE, push: true };
     const sink = () => look("git-key-sink", { ...RESEED, git: settings });
     assert.match((await sink()).found, /origin would not accept branch openbao-raft/);
@@ -162,7 +166,7 @@ describe("the encrypted copy of the keys in Git (H6, I49)", () => {
     assert.equal(gitIn(origin)("for-each-ref"), "");
   });
 
-  it("left by a killed run is no foreign change in the checkout", async () => {
+  it("does not report the key file that a killed run left uncommitted as somebody else's change", async () => {
     await holds(LIVE);
     await holds(OTHER);
     git("reset", "-q", "--soft", "HEAD~1");

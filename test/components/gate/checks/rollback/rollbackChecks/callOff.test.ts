@@ -9,7 +9,7 @@ import {
   type GateFixture,
 } from "../../../../../support/fixtures/gateFixture";
 
-describe("the gate of the way forward while a rollback is under way (hazards F67 and F68)", () => {
+describe("the gate of a migration run after an unfinished rollback (hazards F67 and F68)", () => {
   const forward = configOf({ stage: "replicas" });
   const begun = [
     ["stop", "done"],
@@ -38,17 +38,17 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
     fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
   };
 
-  it("lets a rollback that has only begun be called off", async () =>
+  it("lets the run cancel a rollback that has changed nothing yet", async () =>
     assert.match(await found(begun), /^PASS.*changed nothing, so it is cancelled/));
 
-  it("holds once the server was stopped, until Raft serves again", async () => {
+  it("blocks if the rollback has stopped the server, until OpenBao is available on Raft again", async () => {
     assert.match(await found(stopped, down), /^FAIL.*stopped the server; Raft's files are untouched/);
     assert.match(await found([...stopped, ...refused], down), /^FAIL.*Raft's files are untouched/);
     assert.match(await found([...stopped, ...refused]), /^PASS.*OpenBao is available on Raft again/);
   });
 
   for (const rollbackMode of ["keep-writes", "one-node"])
-    it(`never advises to discard writes after a ${rollbackMode} rollback has died, at any of its steps`, async () => {
+    it(`advises to finish an interrupted ${rollbackMode} rollback, and never to discard writes`, async () => {
       const moved = [
         ["pause", "done"],
         ["stop", "done"],
@@ -73,35 +73,35 @@ describe("the gate of the way forward while a rollback is under way (hazards F67
       }
     });
 
-  it("holds while every node is sealed after the stop", async () => {
+  it("blocks if all nodes are sealed after the rollback's stop", async () => {
     const sealed = ({ servers }: GateFixture) => {
       for (const server of Object.values(servers)) Object.assign(server, { health: 503, isLeader: false });
     };
     assert.match(await found(stopped, sealed), /^FAIL/);
   });
 
-  it("lets it go after a run that was killed before one that refused: its Job has moved no file either", async () => {
+  it("lets the run continue once Raft is available, if a swap was killed and the next swap refused with no file moved", async () => {
     const entries = [...stopped, ["rollback-swap", "act"], ...refused] as const;
     assert.match(await found(entries, down), /^FAIL.*Raft's files are untouched/);
     assert.match(await found(entries), /^PASS.*OpenBao is available on Raft again/);
   });
 
-  it("holds for good where files may have been moved", async () => {
+  it("blocks even while Raft is available if the rollback may have moved files or changed the values", async () => {
     assert.match(await found([...stopped, ["rollback-swap", "act"]]), /^FAIL.*too much to be cancelled/);
     assert.match(
       await found([...stopped, ...refused, ["rollback-swap", "act"]]),
       /^FAIL.*too much to be cancelled/,
     );
     assert.match(await found([...begun, ["rollback-values", "act"]]), /^FAIL.*too much to be cancelled/);
-    // The next try's Job finds all moved by the one that died.
+    // The second attempt moves no file, because the killed attempt has moved them all.
     const again = ["rollback-swap", "act"] as const;
     const found0 = ["rollback-swap", "done", { moved: 0 }] as const;
     assert.match(await found([...stopped, again, again, found0]), /^FAIL.*too much to be cancelled/);
   });
 
-  it("holds where the rollback paused Flux itself before the cutover: only its end resumes it (hazard I1)", async () =>
+  it("blocks if the rollback itself paused Flux before the cutover, because only its last step resumes Flux (hazard I1)", async () =>
     assert.match(await found([["rollback-begin", "act", { before: {}, flipped: false }]]), /^FAIL/));
 
-  it("has nothing to say of one that was called off, once the move has landed", async () =>
+  it("ignores a cancelled rollback once stage land has resumed the release", async () =>
     assert.match(await found([...stopped, ["resume", "act"]], down), /^PASS none/));
 });

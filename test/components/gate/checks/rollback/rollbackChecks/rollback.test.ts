@@ -30,14 +30,14 @@ async function judge(fixture: GateFixture, settings = config, among = checks): P
   return (await fixture.gate(settings, among)).report;
 }
 
-/** On Raft, not landed, with the record of the old values. */
+/** Returns a cluster on Raft before stage land, whose HelmRelease has the record of the old values. */
 function moved(): GateFixture {
   const fixture = raftFixture();
   fixture.kube.put(JOURNAL, journalOf(...MOVED));
   return fixture.patch(RELEASE, { metadata: { annotations: { [VALUES_ANNOTATION]: "{}" } } });
 }
 
-/** Stage backup has proved another key than the Secret's. */
+/** The record of stage backup after it has tested another key than the one in the Secret. */
 const ANOTHER_KEY = { store: "store", fingerprint: keyFingerprint("aa".repeat(32), "store") };
 
 const tagged = (tag: string) => ({ spec: { values: { server: { image: { tag } } } } });
@@ -46,7 +46,7 @@ const outcomes = (report: GateReport, ...which: string[]) =>
   report.rows.filter((row) => which.includes(row.outcome)).map((row) => row.check.id);
 
 describe("the gate of a rollback (hazard F67)", () => {
-  it("lets a move that has not landed be taken back, and says what is lost", async () => {
+  it("allows a rollback before stage land, and warns about the writes that will be lost", async () => {
     const report = await judge(moved());
     assert.equal(blocks(report), false);
     assert.deepEqual(outcomes(report, "WARN"), ["rollback-loss"]);
@@ -57,7 +57,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     );
   });
 
-  it("says nothing of what is lost without rollback-loss", async () => {
+  it("warns about lost writes only through the check rollback-loss", async () => {
     const report = await judge(
       moved(),
       config,
@@ -67,7 +67,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.doesNotMatch(formatReport(report), /is lost/);
   });
 
-  it("stops a rollback after a restore or a reseed, and takes no store for gone that is still there (F67)", async () => {
+  it("blocks a rollback after a restore or a reseed has set the old store aside, and says that this store is still complete (F67)", async () => {
     const fixture = moved();
     fixture.kube.put(JOURNAL, journalOf(...MOVED, ["set-aside", "act"]));
     const report = await judge(fixture);
@@ -81,7 +81,7 @@ describe("the gate of a rollback (hazard F67)", () => {
   const claim = `${NS}/persistentvolumeclaims/data-openbao-0`;
   const losses: [title: string, plant: (fixture: GateFixture) => unknown, remedy: RegExp][] = [
     [
-      "was cleaned up",
+      "was deleted by the cleanup",
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["cleanup-file-data", "act"])),
       /Stay on Raft/,
     ],
@@ -99,7 +99,7 @@ describe("the gate of a rollback (hazard F67)", () => {
       assert.match(findingLines(await judge(fixture)).join("\n"), remedy);
     });
 
-  it("lets a reseed of a source on file storage be taken back, whatever key the Secret holds (F67)", async () => {
+  it("allows the rollback of a reseed, whatever key the Secret has, but only if the source was on file storage (F67)", async () => {
     const reseed = configOf({
       stage: "replicas",
       rollback: true,
@@ -116,12 +116,12 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.deepEqual(await found("raft"), ["rollback-file-data"]);
   });
 
-  it("has nothing to say where nothing was moved", async () => {
+  it("has no finding if nothing has been migrated yet", async () => {
     const report = await judge(standaloneFixture());
     assert.deepEqual(outcomes(report, "FAIL", "UNKNOWN", "WARN"), []);
   });
 
-  it("is not stopped by what stands in the way forward: a sealed node, two of three nodes gone, closed ports", async () => {
+  it("allows a rollback despite a sealed node, two missing nodes and closed ports, which block the migration", async () => {
     const fixture = moved();
     for (const n of [1, 2]) {
       fixture.kube.drop(`${NS}/pods/openbao-${n}`);
@@ -135,7 +135,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.equal(blocks(forward), true);
   });
 
-  it("takes a version that is told: by an exact chart or the image's tag (I12)", async () => {
+  it("accepts an OpenBao version that an exact chart version or an image tag pins (I12)", async () => {
     const found = async (fixture: GateFixture) => {
       const row = (await judge(fixture)).rows.find(({ check }) => check.id === "rollback-version")!;
       return `${row.outcome} ${row.judgement.found}`;
@@ -146,7 +146,7 @@ describe("the gate of a rollback (hazard F67)", () => {
       await found(moved().patch(RELEASE, range).patch(RELEASE, tagged("2.6.1"))),
       "PASS server.image.tag 2.6.1",
     );
-    // A newer chart has come already, and the one of before is asked for.
+    // A newer chart is already installed, but the HelmRelease asks for the earlier version.
     const newer = moved().patch(RELEASE, {
       status: { history: [{ status: "deployed", chartVersion: "0.40.0" }] },
     });
@@ -157,7 +157,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.match(await found(standaloneFixture().patch(RELEASE, range)), /^NONE/);
   });
 
-  it("is not stopped by a waiver for the way forward that has expired", async () => {
+  it("ignores an expired waiver for a check of the migration", async () => {
     const waivers = [{ check: "source-unsealed", reason: "r", expires: "2026-01-01" }];
     const back = configOf({ stage: "replicas", rollback: true, waivers });
     assert.equal(blocks(await judge(moved(), back)), false);
@@ -173,7 +173,7 @@ describe("the gate of a rollback (hazard F67)", () => {
   ][] = [
     [
       "rollback-shares",
-      "key holders who may only have the shares of a rekey on Raft (F24)",
+      "key holders whose shares were never tested on the file storage (F24)",
       /shares were not/,
       ({ kube }) =>
         kube.put(JOURNAL, journalOf(["key-proof", "done", ANOTHER_KEY], ...MOVED, ["unseal-0", "done"])),
@@ -181,7 +181,7 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "rollback-not-landed",
-      "a move that has landed",
+      "a migration that stage land has made permanent",
       /made permanent by stage land at 2026-11-24T08:03.*60 minutes ago, and every write since then would be lost/,
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["resume", "act"])),
     ],
@@ -194,31 +194,31 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "rollback-old-values",
-      "old values that nobody recorded (I1)",
+      "no record of the old Helm values (I1)",
       /raft, and the old values are not recorded/,
       (fixture) => fixture.patch(RELEASE, { metadata: { annotations: { [VALUES_ANNOTATION]: null } } }),
     ],
     [
       "rollback-key",
-      "a key that was written after a rekey on Raft: the file storage has its old one (F24, F26)",
+      "a key in the Secret that is not the one that unseals the file storage (F24, F26)",
       /is not the key that unseals the file storage/,
       ({ kube }) => kube.put(JOURNAL, journalOf(...MOVED, ["key-proof", "done", ANOTHER_KEY])),
     ],
     [
       "rollback-version",
-      "a range of charts, of which the newest may have no file storage (I12)",
+      "a chart version range that may install an OpenBao without file storage (I12)",
       /chart openbao 0\.x may bring a newer OpenBao, and server\.image\.tag is not set/,
       (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
     ],
     [
       "rollback-version",
-      "an image that has none any more (I12)",
+      "an image tag of OpenBao 2.7, which has no file storage (I12)",
       /server\.image\.tag 2\.7\.0/,
       (fixture) => fixture.patch(RELEASE, tagged("2.7.0")),
     ],
     [
       "rollback-file-data",
-      "a volume that is gone (F38)",
+      "that the data claim is missing (F38)",
       /no claim data-openbao-0/,
       ({ kube }) => kube.drop(`${NS}/persistentvolumeclaims/data-openbao-0`),
     ],
@@ -239,13 +239,13 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "key-secret-present",
-      "a key Secret that is gone (F25)",
+      "that the key Secret is missing (F25)",
       /no such Secret/,
       ({ kube }) => kube.drop(SECRET),
     ],
     [
       "no-other-run",
-      "another run at work (F8)",
+      "another run in progress (F8)",
       /other/,
       ({ kube }) =>
         kube.put(LEASE, {
@@ -254,14 +254,14 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "stateful-set-exists",
-      "a StatefulSet that is gone (F41)",
+      "that the StatefulSet is missing (F41)",
       /no such StatefulSet/,
       ({ kube }) => kube.drop(STATEFUL_SET),
     ],
   ];
-  it("has a planted hazard for each check of a rollback, rollback-loss above apart, which warns", () => {
+  it("is tested with a planted hazard for each blocking check, and has rollback-loss as its only warning", () => {
     const planted = hazards.map(([check]) => check);
-    // Those of the other ways have their own tests, below.
+    // The checks of the other rollback modes have their own tests below.
     const own = checks.filter(
       ({ stage, severity, rollbackModes }) =>
         stage === "rollback" && severity === "block" && rollbackModes?.includes("discard-writes") !== false,
@@ -278,7 +278,7 @@ describe("the gate of a rollback (hazard F67)", () => {
   });
 
   for (const [check, title, found, plant, settings = config] of hazards) {
-    it(`${check} finds ${title}, and without it the rollback goes ahead`, async () => {
+    it(`blocks the rollback only through the check ${check} if it finds ${title}`, async () => {
       const fixture = moved();
       plant(fixture);
       const row = (await judge(fixture, settings)).rows.find((one) => one.check.id === check)!;
@@ -290,10 +290,10 @@ describe("the gate of a rollback (hazard F67)", () => {
   }
 });
 
-describe("the gate after a rollback (hazard F68)", () => {
+describe("the gate after a finished rollback (hazard F68)", () => {
   const after = [...MOVED, ["rollback-begin", "act"], ["rollback-resume", "done"]] as const;
 
-  it("lets the way forward begin anew, and takes nothing of before for done", async () => {
+  it("lets a new migration start, and counts no stage of the earlier migration as done", async () => {
     const fixture = standaloneFixture();
     const backup = [
       ["inventory-backup", "done"],
@@ -305,7 +305,7 @@ describe("the gate after a rollback (hazard F68)", () => {
     assert.equal(report.observed, "none");
   });
 
-  it("takes a follower's volume whose Raft state was put aside, and no other (hazard I33)", async () => {
+  it("accepts a follower's leftover volume only if the rollback has set aside the Raft state on that very volume (hazard I33)", async () => {
     const fixture = standaloneFixture();
     fixture.kube
       .put(`${NS}/persistentvolumeclaims/data-openbao-1`, {
@@ -320,20 +320,20 @@ describe("the gate after a rollback (hazard F68)", () => {
   });
 });
 
-describe("config of rollback and cleanup", () => {
+describe("the config parser, for rollback and cleanup,", () => {
   const keys = (raw: Record<string, unknown>) => {
     const result = parseConfig(raw);
     return result.ok ? [] : result.findings.map((finding) => finding.key);
   };
   const git = { checkout: "x", helmRelease: "y" };
 
-  it("asks for no Git checkout on the way back", () =>
+  it("requires no Git checkout for a rollback", () =>
     assert.deepEqual(keys({ stage: "land", rollback: true }), []));
 
-  it("takes cleanup with the one right name, at stage land", () =>
+  it("accepts cleanup at stage land with the name of the first server's claim", () =>
     assert.deepEqual(keys({ stage: "land", git, cleanup: { fileData: "data-openbao-0" } }), []));
 
-  it("refuses cleanup by another name, before land, or together with rollback, all at once", () => {
+  it("refuses cleanup with another claim's name, before stage land, or together with rollback, and reports all three at once", () => {
     const cleanup = { fileData: "data-openbao-1" };
     assert.deepEqual(keys({ stage: "land", git, cleanup }), ["openbao-migration:cleanup.fileData"]);
     assert.deepEqual(keys({ stage: "verify", rollback: true, cleanup }), [
@@ -344,7 +344,7 @@ describe("config of rollback and cleanup", () => {
   });
 });
 
-describe("the gate of a way back that keeps the writes (hazard F67)", () => {
+describe("the gate of a rollback that keeps the writes (hazard F67)", () => {
   const by = (rollback: string) => configOf({ stage: "replicas", rollback });
   const wrote = (fixture: GateFixture, ...more: [step: string, kind: string][]) => {
     fixture.kube.put(JOURNAL, journalOf(["pause", "done"], ...MOVED, ...more));
@@ -357,17 +357,17 @@ describe("the gate of a way back that keeps the writes (hazard F67)", () => {
   };
 
   for (const rollbackMode of ["keep-writes", "one-node"]) {
-    it(`lets ${rollbackMode} through while a server leads, and warns of no loss`, async () =>
+    it(`allows the mode ${rollbackMode} while the cluster has a leader, and warns about no loss`, async () =>
       assert.deepEqual(outcomes(await judge(moved(), by(rollbackMode)), "FAIL", "UNKNOWN", "WARN"), []));
 
-    it(`stops ${rollbackMode} where followers have voted and none leads`, async () => {
+    it(`blocks the mode ${rollbackMode} if followers have joined and the cluster has no leader`, async () => {
       const report = await judge(leaderless(wrote(moved(), ["follower-1", "act"])), by(rollbackMode));
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
       assert.match(formatReport(report), /exec -it openbao-2 -- bao operator unseal/);
       assert.doesNotMatch(formatReport(report), /--discard-writes/);
     });
 
-    it(`stops ${rollbackMode} once a rollback that discards the writes has moved files`, async () => {
+    it(`blocks the mode ${rollbackMode} once a rollback that discards the writes has moved files`, async () => {
       const report = await judge(
         wrote(moved(), ["rollback-begin", "act"], ["rollback-swap", "act"]),
         by(rollbackMode),
@@ -375,7 +375,7 @@ describe("the gate of a way back that keeps the writes (hazard F67)", () => {
       assert.deepEqual(outcomes(report, "FAIL"), ["rollback-every-write"]);
     });
 
-    it(`names the rights that the token lacks for ${rollbackMode} (hazard F27)`, async () => {
+    it(`names the permissions that the token lacks for the mode ${rollbackMode} (hazard F27)`, async () => {
       const fixture = moved();
       for (const server of Object.values(fixture.servers)) server.capabilities = ["read"];
       const report = await judge(fixture, by(rollbackMode));
@@ -384,6 +384,6 @@ describe("the gate of a way back that keeps the writes (hazard F67)", () => {
     });
   }
 
-  it("needs no leader for keep-writes where the first server has been the only voter", async () =>
+  it("needs no leader for the mode keep-writes if the first server has been the only voter", async () =>
     assert.deepEqual(outcomes(await judge(leaderless(wrote(moved())), by("keep-writes")), "FAIL"), []));
 });
