@@ -1,18 +1,18 @@
 import type { ChildProcess } from "node:child_process";
 import type { PulumiRun } from "../../rehearsal/pulumi/pulumiStack";
 
-/** What goes wrong beside a run while it goes on, and is put right again. */
+/** A fault that is injected while a run is in progress, and is repaired afterwards. */
 export interface BesideRun {
-  /** Whether the run has come to it. */
+  /** Whether the run has reached the fault, so that it was injected. */
   readonly broken: boolean;
   /**
-   * Called again and again while the run goes on.
-   * @param due whether the run has come to the fault
-   * @param run its process
+   * Is called repeatedly while the run is in progress.
+   * @param due whether the run has reached the fault
+   * @param run the run's process
    */
   tick(due: boolean, run: ChildProcess): Promise<void>;
-  /** Once the run has ended by itself. @throws Error when what went on beside it did what it must not */
+  /** Is called once the run has ended by itself. @throws Error if the concurrent activity has misbehaved */
   settle?(run: PulumiRun): Promise<void>;
-  /** At the very end, however that came. */
+  /** Repairs the fault. It is always called last, however the run has ended. */
   heal(): Promise<void>;
 }

@@ -2,12 +2,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { killRun } from "../../rehearsal/pulumi/pulumiRuns";
 import type { PulumiRun, PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 
-/** A run whose fault lasts longer than this has hung, which is a failure of its own. */
+/** A run that takes longer than this has hung, which counts as a failure. */
 const FAULT_SECONDS = 900;
 
 /**
- * Waits for the run's end, and calls `tick` again and again until then. A run outlives no failure of `tick`.
- * @throws Error when it hangs
+ * Waits for the run to end, and calls `tick` repeatedly until then. If `tick` throws, the run is killed.
+ * @throws Error if the run hangs
  */
 export async function boundedRun(
   started: ReturnType<PulumiStack["startUp"]>,

@@ -22,15 +22,15 @@ import type { ClusterFault } from "./clusterFault";
 import type { BesideRun } from "./besideRun";
 import { scale } from "../../components/server/podControl";
 
-/** Between two interrupts, as a person's. */
+/** The time between two presses of Ctrl-C. */
 const SECOND_INTERRUPT_MS = 700;
 
-/** What a fault is done with. */
+/** What is needed to inject a fault. */
 export interface Breaker {
   readonly stack: PulumiStack;
   readonly runDir: string;
   readonly proxy: FaultProxy;
-  /** Straight to the API server. */
+  /** A client that bypasses the proxy. */
   readonly kube: KubeClient;
   /** @default the real ones */
   readonly injectorActions?: InjectorActions;
@@ -38,11 +38,11 @@ export interface Breaker {
 
 export interface BrokenRun {
   readonly run: PulumiRun;
-  /** False when the run did not come to the fault. */
+  /** False if the run did not reach the fault. */
   readonly reached: boolean;
 }
 
-/** One `pulumi up` with one fault in it. @throws Error when it hangs */
+/** Runs one `pulumi up` with one fault. @throws Error if the run hangs */
 export function breakRun(breaker: Breaker, fault: Fault): Promise<BrokenRun> {
   if (fault.kind === "proxy") return throughProxy(breaker, fault);
   if (fault.kind === "world") return withClusterFault(breaker, fault);
@@ -63,7 +63,7 @@ async function throughProxy(
   }
 }
 
-/** Pulumi waits for the API server's answer, or has it on the way, when the run dies. */
+/** Kills the run while Pulumi waits for the API server's answer to a change of a resource. */
 async function killedAtResource(
   { stack, proxy }: Breaker,
   fault: Extract<Fault, { kind: "failpoint" }>,
@@ -113,13 +113,16 @@ async function withRunFault(breaker: Breaker, fault: Extract<Fault, { kind: "run
   return { run, reached };
 }
 
-/** There is room, and a person takes the backup of what the full disk left empty. */
+/** Frees the disk, and restores the backup of a state file that the full disk left empty, as a user would. */
 async function roomAgain({ stack, runDir }: Breaker): Promise<void> {
   await freeDiskOf(join(runDir, "state"));
   stack.repairEmptyState();
 }
 
-/** And a person then takes the backup that lies beside it. @throws Error when pulumi takes it for whole */
+/**
+ * Truncates Pulumi's state, tries a run, and restores the backup. @throws Error if Pulumi accepts the
+ * truncated state
+ */
 async function refusesHalfState(stack: PulumiStack): Promise<void> {
   stack.halveState();
   const run = await stack.up();
@@ -143,7 +146,7 @@ async function withClusterFault(
   }
 }
 
-/** A run that tells its calls, so that a fault comes at one of them. */
+/** Starts a run that records its calls, so that a fault can be injected at one of them. */
 function startRecorded(
   { stack, runDir }: Breaker,
   { step, call }: { readonly step: string; readonly call: number },
@@ -170,26 +173,26 @@ async function act(
   interrupt(child);
 }
 
-/** The whole group, as a terminal's Ctrl-C. */
+/** Signals the whole process group, as Ctrl-C in a terminal does. */
 function interrupt(child: Parameters<typeof killRun>[0]): void {
   if (child.pid === undefined || child.exitCode !== null) return;
   try {
     process.kill(-child.pid, "SIGINT");
   } catch {
-    // It has ended by itself meanwhile.
+    // The run has ended in the meantime.
   }
 }
 
-/** The server's pods and those of Jobs; the client load is no part of the move. */
+/** Deletes the pods in OpenBao's namespace, which are those of the servers and of the Jobs. */
 async function evict(kube: KubeClient): Promise<void> {
   const path = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
   for (const pod of await kube.list<KubeObject>(path)) {
-    // Whichever is gone meanwhile needs no eviction.
+    // A pod that is already gone needs no eviction.
     await kube.remove(`${path}/${pod.metadata?.name ?? ""}`).catch(() => undefined);
   }
 }
 
-/** As whoever is on call brings a service back. Elsewhere than in the outage there is nothing to bring back. */
+/** Starts a stopped server by hand, as somebody on call would. It does nothing outside the outage. */
 async function serveAgain(kube: KubeClient): Promise<void> {
   const set = await kube.get<KubeObject & { spec?: { replicas?: number } }>(
     `${statefulSetsPath(SOURCE_NAMESPACE)}/openbao`,
@@ -204,7 +207,7 @@ function hasCall(record: string, step: string, call: number): boolean {
   return parseRecord(readFileSync(record, "utf8")).some((one) => one.step === step && one.call === call);
 }
 
-/** Does `deed` the first time that `due` says true. */
+/** Returns a function that calls `deed` the first time that `due` is true. */
 function once(due: () => boolean, deed: () => Promise<void>): () => Promise<void> {
   let done = false;
   return async () => {

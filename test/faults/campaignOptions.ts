@@ -32,19 +32,19 @@ export interface Campaign {
   readonly pairs: boolean;
   /** The source's volumes are small file systems of their own. */
   readonly smallVolumes: boolean;
-  /** Chosen faults come only at the calls of these steps; absent: of all. */
+  /** Faults are injected only at the calls of these steps. @default all steps */
   readonly steps?: readonly string[];
-  /** Goes on where a campaign of the same seed ended. */
+  /** Continues an earlier campaign with the same seed. */
   readonly goOn: boolean;
-  /** So often the leader is killed after the move of the one run that is wanted. */
+  /** Makes a single run, and kills the leader this many times after the migration. */
   readonly leaderKills?: number;
-  /** In these stages of the one run that is wanted a step dies before and after each mutating call. */
+  /** Makes a single run, and kills a step before and after each mutating call in these stages. */
   readonly everyCall?: readonly RunStage[];
-  /** Faults of the one run that is wanted; absent: they are chosen. */
+  /** The faults of a single run. If this is absent, the seed chooses the faults. */
   readonly named?: FaultRunOptions["faults"];
 }
 
-/** @throws Error that names the wrong option. @returns undefined where only the list is wanted */
+/** @throws Error that names the wrong option. @returns undefined for --list */
 export function campaignOf(args: readonly string[]): Campaign | undefined {
   const { values } = parseArgs({
     args: [...args],

@@ -7,33 +7,33 @@ import type { RecordedCall } from "./chooseFaults";
 import { pathText, type MovePath } from "./movePath";
 import type { NumberedRun } from "./summary";
 
-/** What a run was made with; results of another are counted apart. */
+/** The program and options of a run. Results with a different key are counted separately. */
 export interface CampaignKey {
   /**
-   * Commit, "+changed" where the checkout differs from it, and the digest of what acts on a cluster. The digest alone
-   * counts: a commit of tests or texts proves nothing anew, and takes no proof away.
+   * The commit, "+changed" if the checkout differs from it, and the digest of the program. Only the digest is
+   * compared, because a commit that changes only tests or documents does not affect the results.
    */
   readonly program: string;
   readonly keys: number;
-  /** Absent: a plain migrate. */
+  /** @default the migration method migrate, without further options */
   readonly path?: MovePath;
   readonly pairs: boolean;
   readonly smallVolumes: boolean;
-  /** Absent: faults at all steps. */
+  /** @default faults in all steps */
   readonly steps?: readonly string[] | undefined;
 }
 
 /** One line of the file. */
 interface StoredRun extends CampaignKey, NumberedRun {
-  /** Of the run without a fault, from which the others choose. */
+  /** The calls of the run without a fault, from which the other runs choose. */
   readonly calls?: readonly RecordedCall[];
 }
 
-/** The results of all campaigns of one seed: a line a run, written as soon as it has ended. */
+/** The results of all campaigns with one seed. Each run is appended as one line as soon as it has ended. */
 export class CampaignResults {
   private readonly stored: StoredRun[] = [];
 
-  /** @param goOn keeps what is there; else it is set aside under its date, and nothing is thrown away */
+  /** @param goOn continues an existing file. Otherwise, that file is renamed with its date. */
   constructor(
     private readonly file: string,
     private readonly key: CampaignKey,
@@ -50,8 +50,8 @@ export class CampaignResults {
   }
 
   /**
-   * The calls that the others choose from, of a run without a fault that held; undefined before one is there. Such a run
-   * is the same whichever faults follow.
+   * Returns the calls of a successful run without a fault, or undefined if there is none yet. That run does
+   * not depend on the options that choose the faults.
    */
   calls(): readonly RecordedCall[] | undefined {
     const clean = this.stored.filter(({ run, result }) => run === 0 && result.failures.length === 0);
@@ -62,12 +62,12 @@ export class CampaignResults {
     return this.own().some((one) => one.run === run);
   }
 
-  /** The faulted runs of this program, in their order. */
+  /** Returns this program's runs with faults, in order. */
   faulted(): NumberedRun[] {
     return this.own().filter(({ run }) => run > 0);
   }
 
-  /** One line for each other program and choice of options. */
+  /** Returns one summary line for each other combination of program and options. */
   apart(): string[] {
     const others = this.stored.filter((one) => one.run > 0 && !this.isOwn(one));
     return [...new Set(others.map(keyText))].map((text) => {
@@ -102,7 +102,7 @@ export class CampaignResults {
   }
 }
 
-/** Of this checkout. Without Git the digest of the program stands alone. */
+/** Identifies the program in this checkout. Without Git, only its digest is known. */
 export function programOf(root = PROJECT_ROOT): string {
   const digest = programDigest().slice(0, 12);
   try {

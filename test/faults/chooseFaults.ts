@@ -5,7 +5,7 @@ import { isOfResources, mayBeAbsorbed, RUN_FAULTS, stageOf, stageOfStep, type Fa
 import { RUN_STAGES, runStageOf } from "./movePath";
 import { mayBreakAt, CLUSTER_FAULT_RECORDS, CLUSTER_FAULTS, type ClusterFault } from "./clusterFault";
 
-/** One mutating call that a clean run was seen to make. */
+/** One mutating call that a run without faults has made. */
 export interface RecordedCall {
   readonly step: string;
   readonly call: number;
@@ -13,7 +13,10 @@ export interface RecordedCall {
   readonly label: string;
 }
 
-/** Parses the lines that runs with OPENBAO_MIGRATION_RECORD_CALLS wrote. Of a step that ran twice the later one counts. */
+/**
+ * Parses the lines that OPENBAO_MIGRATION_RECORD_CALLS wrote. If a step ran twice, only its later calls
+ * count.
+ */
 export function parseRecord(text: string): RecordedCall[] {
   const calls = [...text.matchAll(/^(\S+) (\d+) (.+)$/gm)].map(([, step = "", call, label = ""]) => ({
     step,
@@ -26,8 +29,9 @@ export function parseRecord(text: string): RecordedCall[] {
 }
 
 /**
- * Every failpoint that the recorded calls allow. A 429 or 500 comes instead of the effect, so only before it, and from a
- * server only. Of a change that Pulumi makes itself the whole run is killed.
+ * Returns every failpoint that the recorded calls allow. A 429 or 500 replaces a request's effect, so it can
+ * only come before a request to a server. For a change that Pulumi itself makes, the only fault is to kill
+ * the run.
  */
 export function everyFailpoint(calls: readonly RecordedCall[]): Fault[] {
   return calls.flatMap((recorded) => {
@@ -41,14 +45,14 @@ export function everyFailpoint(calls: readonly RecordedCall[]): Fault[] {
   });
 }
 
-/** False for a local program, such as git, and for a file. */
+/** Returns false for a call of a local program, such as git, and for a write to a file. */
 function isRequest({ label }: RecordedCall): boolean {
   return /^[A-Z]+ \//.test(label);
 }
 
-/** Three in a row are more than a single try again gets over. */
+/** Three failures in a row are more than a single retry can overcome. */
 const IN_A_ROW = [1, 3];
-/** One that a wait outlasts, and one that outlasts every wait for a pod. */
+/** A wait for a pod outlasts the first outage, but not the second. */
 const OUTAGE_SECONDS = [30, 180];
 
 /** Every fault of the API server and of the whole run, for the recorded calls. */
@@ -69,7 +73,7 @@ export function everyOuterFault(calls: readonly RecordedCall[], atOnce = false):
   });
 }
 
-/** Every cluster fault beside the run, for the recorded calls; those that need a source of its own only with it. */
+/** Returns every cluster fault for the recorded calls, except those that need a source with other options. */
 export function everyClusterFault(
   calls: readonly RecordedCall[],
   smallVolumes: boolean,
@@ -87,7 +91,7 @@ export function everyClusterFault(
   });
 }
 
-/** How a campaign chooses. */
+/** The options by which a campaign chooses its faults. */
 export interface Choice {
   readonly seed: string;
   /** Number of the run, from 1. */
@@ -96,7 +100,7 @@ export interface Choice {
   readonly pairs?: boolean;
   /** The source's data volumes can be filled. @default false */
   readonly smallVolumes?: boolean;
-  /** A transit seal opens the source. @default false */
+  /** The source uses a transit seal. @default false */
   readonly transit?: boolean;
   /** All stages in one run, whose faults are drawn from all of their calls. @default false */
   readonly atOnce?: boolean;
@@ -105,9 +109,9 @@ export interface Choice {
 }
 
 /**
- * Faults for each stage that has recorded calls, one of them a stage, or with `pairs` two that come after each other.
- * Each stage's calls are dealt out as cards are: one comes again when every other has been used. What happens at a call
- * is drawn: failpoints, faults from outside and cluster faults come as often as each other, where it has them.
+ * Chooses one fault for each stage that has recorded calls, or two consecutive faults with `pairs`. A stage's
+ * calls are dealt like cards, so no call is used again before all others were used. The fault at a call is
+ * random, and failpoints, outer faults and cluster faults are equally likely where the call allows them.
  */
 export function chooseFaults(
   calls: readonly RecordedCall[],
@@ -123,11 +127,11 @@ export function chooseFaults(
     if (here.length === 0) return [runStage, []];
     const deck = shuffled(here, randomStream("calls", seed, runStage));
     const cards = pairs ? [2 * run - 2, 2 * run - 1] : [run - 1];
-    // The second of a pair comes after the first: a step that is done makes no call again.
+    // The second fault must come at a later call, because a finished step does not repeat its calls.
     const dealt = cards
       .map((at) => deck[at % deck.length]!)
       .sort((a, b) => here.indexOf(a) - here.indexOf(b));
-    // After a first fault that a run gets over, all would be done, and nothing left for the second.
+    // The first fault must end the run. Otherwise, no work would be left for the second.
     const fits = (fault: Fault, at: number) => at === dealt.length - 1 || !mayBeAbsorbed(fault);
     const draw = (card: RecordedCall, at: number) =>
       oneOf(kinds, (fault) => isAt(fault, card, requests) && fits(fault, at), random);
@@ -146,7 +150,7 @@ function oneOf(
   return faults[random.below(faults.length)]!;
 }
 
-/** Whether a fault comes at that call. */
+/** Returns true if the fault is injected at that call. */
 export function isAt(
   fault: Fault,
   { step, call }: RecordedCall,
@@ -160,7 +164,7 @@ export function isAt(
   return at.step === step && at.call === call;
 }
 
-/** What a fault of the API server has in place of each call: its run, and the call's place in it. */
+/** Returns each call's stage and its number among that stage's requests, by which proxy faults address it. */
 export function requestsOf(
   calls: readonly RecordedCall[],
   atOnce = false,
@@ -178,7 +182,7 @@ export function requestsOf(
   );
 }
 
-/** Fisher and Yates. */
+/** The Fisher-Yates shuffle. */
 function shuffled<T>(all: readonly T[], random: RandomStream): T[] {
   const deck = [...all];
   for (let left = deck.length; left > 1; left--) {
@@ -188,7 +192,9 @@ function shuffled<T>(all: readonly T[], random: RandomStream): T[] {
   return deck;
 }
 
-/** Faults that a person named, sorted into their runs, in their order. @throws Error for one that is in no stage */
+/**
+ * Groups the faults that the user has named by their stage. @throws Error if a fault's step is in no stage
+ */
 export function namedFaults(
   faults: readonly Fault[],
   atOnce = false,

@@ -7,9 +7,11 @@ import type { NumberedRun } from "./summary";
 export type DoRun = (number: number, faults: FaultRunOptions["faults"]) => Promise<NumberedRun>;
 
 /**
- * The runs of a campaign that are not there yet: one without a fault, from whose calls the others choose, then each
- * number. A run that was cut off left no result, and is made anew, with the same faults.
- * @returns every faulted run of this program, those of before as well; the run without a fault alone where it failed
+ * Makes the runs of a campaign that have no result yet: first one without a fault, from whose calls the
+ * others choose, and then the numbered runs. An interrupted run has left no result, and is repeated with the
+ * same faults.
+ * @returns all of this program's runs with faults, including earlier ones, or only the run without a fault if
+ * it failed
  */
 export async function chosenRuns(
   { runs, seed, pairs, smallVolumes, steps, path: { atOnce = false, seal } }: Campaign,

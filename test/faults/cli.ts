@@ -75,7 +75,7 @@ async function campaign(what: Campaign): Promise<number> {
     log(
       `run ${number}: ${good ? "holds" : `FAILS: ${result.failures.join("; ")}`} (${done.seconds.toFixed(0)} s)`,
     );
-    // Hundreds of runs fill a disk; one that failed is kept to be looked at.
+    // Hundreds of runs would fill the disk, so only a failed run's folder is kept.
     if (good) rmSync(runDir, { recursive: true, force: true });
     return done;
   };
@@ -99,7 +99,7 @@ async function named(
   run: DoRun,
 ): Promise<NumberedRun> {
   const { result, ...done } = await run(1, faults);
-  // Whoever names a fault wants to see it: a run that never came to it shows nothing.
+  // A run that never reached a named fault has not tested it, and so counts as failed.
   const missed = result.stages.filter((stage) => stage.faults > 0 && stage.reached === 0);
   const failures = [...result.failures, ...missed.map(({ fault }) => `${fault} was not reached`)];
   const judged = { ...done, result: { ...result, failures } };
@@ -107,7 +107,7 @@ async function named(
   return judged;
 }
 
-/** A run that could not even be begun ends no campaign of hours: it is one that failed. */
+/** Turns an error into a failed run, so that it does not end a campaign of several hours. */
 async function held(
   faults: FaultRunOptions["faults"],
   work: () => Promise<FaultRunResult>,
@@ -121,7 +121,9 @@ async function held(
   }
 }
 
-/** It shows the API server's own certificate, and sends on as the user that runs Pulumi. */
+/**
+ * Starts the proxy with the API server's own certificate. It forwards requests as the user that runs Pulumi.
+ */
 function proxyBeforeCluster(): Promise<FaultProxy> {
   const file = (name: string) => readFileSync(pkiFile(name));
   return startFaultProxy({

@@ -2,7 +2,7 @@ import type { RunStage } from "../../rehearsal/pulumi/runStages";
 import { CUTS, type Cut } from "../../rehearsal/cluster/packetFilter";
 import { RUN_STAGES } from "./movePath";
 
-/** What is broken beside the run while it goes on: packets, volumes, nodes. */
+/** The faults that are injected into the cluster during a run, such as lost packets and full volumes. */
 export const CLUSTER_FAULTS = [
   "net-8200",
   "net-8201",
@@ -28,27 +28,27 @@ export const CLUSTER_FAULTS = [
 ] as const;
 export type ClusterFault = (typeof CLUSTER_FAULTS)[number];
 
-/** One of them: where it may be done, for how long, and what the run must do under it. */
+/** Describes where a cluster fault may be injected, how long it lasts, and how the run must react. */
 export interface ClusterFaultRecord {
   /** The fault's codes, as in coverage.ts. */
   readonly rows: readonly number[];
   readonly about: string;
   readonly stages: readonly RunStage[];
-  /** Only when one of these steps has come to a call. @default any of the stages */
+  /** The fault is injected only at a call of these steps. @default any step of the stages */
   readonly steps?: readonly string[];
-  /** Only at this call of a step or an earlier one: later it would meet nothing. @default any */
+  /** The last call of a step at which the fault still has an effect. @default any */
   readonly untilCall?: number;
-  /** Healed after so many seconds; "run": when the run has ended. */
+  /** The seconds after which the fault is repaired, or "run" for the end of the run. */
   readonly lasts: number | "run";
-  /** holds: the run must not end with 0. either: it goes on, or ends with a clear text. */
+  /** "holds": the run must fail. "either": it may succeed, or fail with a clear message. */
   readonly outcome: "holds" | "either";
-  /** Steps at which it may go on although it holds at every other. @default none */
+  /** The steps in which the run may succeed although the outcome is "holds". @default none */
   readonly goesOnAt?: readonly string[];
-  /** What a run that does not go on must say. @default any reason */
+  /** What the output of a failed run must contain. @default any reason */
   readonly says?: RegExp;
   /** Needs a source with small volumes. @default false */
   readonly smallVolumes?: boolean;
-  /** Needs a source that a transit seal opens. @default false */
+  /** Needs a source with a transit seal. @default false */
   readonly transit?: boolean;
 }
 
@@ -94,7 +94,7 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
   "net-slow": {
     rows: [48],
     about: "whatever Raft says to another node arrives 100 ms late",
-    // Connections that are open stay as fast as they were.
+    // The delay affects only new connections, which the followers make in this stage.
     stages: ["replicas"],
     lasts: "run",
     outcome: "either",
@@ -112,9 +112,9 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     about: "the node of openbao-0 loses its power while its init container copies the data",
     stages: ["cutover"],
     steps: ["carry"],
-    // The journal's note that the step acts: the copy comes after it.
+    // The first call writes the step's journal entry, and the copy comes after it.
     untilCall: 1,
-    // Longer than the 50 s after which the cluster calls a node lost.
+    // This is longer than the 50 s after which Kubernetes considers a node lost.
     lasts: 60,
     outcome: "either",
   },
@@ -142,7 +142,7 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     about: "the audit log of a standby can be opened by no server that comes to lead",
     stages: ["verify"],
     steps: ["services"],
-    // The journal's note that the step acts: the Jobs on the volumes come after it.
+    // The first call writes the step's journal entry, and the Jobs on the volumes come after it.
     untilCall: 1,
     lasts: "run",
     outcome: "holds",
@@ -207,7 +207,7 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     about:
       "while the run sleeps, a Job in the style of vault-config initialises the empty server, and writes its keys over the stored ones; what the run's refusal then says is done",
     stages: ["cutover"],
-    // The server runs empty, on the paths that make a new store.
+    // In these steps, the methods that make a new store run an uninitialised server.
     steps: ["restore", "init"],
     lasts: "run",
     outcome: "either",
@@ -217,11 +217,11 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     about:
       "somebody resumes the HelmRelease, and Flux applies the old values; it is suspended again after the run",
     stages: ["cutover"],
-    // From the pause on, while the server is stopped or comes up on Raft.
+    // These are the steps after the pause in which the server is stopped or starts on Raft.
     steps: ["stop", "carry", "final-snapshot", "set-aside", "flip", "roll", "restore", "init", "unseal-0"],
     lasts: "run",
     outcome: "holds",
-    // The program itself lets Flux apply in flip, and what comes after unseal-0 only reads.
+    // In step flip the program itself lets Flux apply the values, and the steps after unseal-0 only read.
     goesOnAt: ["flip", "unseal-0"],
     says: /\[F53\]/,
   },
@@ -230,7 +230,7 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     about: "the cluster's DNS is stopped",
     stages: ["network", "replicas"],
     steps: ["network-probe", "follower-1", "follower-2"],
-    // A follower that has joined asks for no name any more.
+    // A follower that has joined no longer needs DNS.
     untilCall: 1,
     lasts: "run",
     outcome: "holds",
@@ -242,26 +242,26 @@ export const CLUSTER_FAULT_RECORDS: Readonly<Record<ClusterFault, ClusterFaultRe
     stages: ["backup", "cutover", "replicas"],
     steps: ["trial", "stop", "flip", "roll", "unseal-0", "follower-1", "follower-2"],
     lasts: "run",
-    // A server that is open asks for the key no more.
+    // An unsealed server no longer needs the key server.
     outcome: "either",
     says: /seal's key/,
     transit: true,
   },
 };
 
-/** The cut of a fault of packets; undefined for the others. */
+/** Returns the packets that a network fault drops, or undefined for other faults. */
 export function cutOf(what: ClusterFault): Cut | undefined {
   if (what === "two-nodes") return "node";
   return CUTS.find((cut) => what === `net-${cut}`);
 }
 
-/** Whether a fault can be done when `step` of `stage` has come to that call. */
+/** Returns true if the fault may be injected at that call of `step` in `stage`. */
 export function mayBreakAt(what: ClusterFault, stage: RunStage, step: string, call: number): boolean {
   const { stages, steps, untilCall = Infinity } = CLUSTER_FAULT_RECORDS[what];
   return stages.includes(stage) && (steps === undefined || steps.includes(step)) && call <= untilCall;
 }
 
-/** Whether no run may end well that comes to the fault in that step. */
+/** Returns true if a run that reaches the fault in that step must fail. */
 export function mustHold(what: ClusterFault, step?: string): boolean {
   const { outcome, goesOnAt = [] } = CLUSTER_FAULT_RECORDS[what];
   return outcome === "holds" && !goesOnAt.some((one) => one === step);

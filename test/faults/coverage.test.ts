@@ -6,26 +6,26 @@ import { parseFault } from "./fault";
 describe("the fault matrix", () => {
   const files = testFiles();
 
-  it("has each of the 70 rows once, in its order", () => {
+  it("lists the faults F1 to F70 once each, in order", () => {
     assert.deepEqual(
       FAULT_ROWS.map(({ row }) => row),
       Array.from({ length: 70 }, (_, at) => at + 1),
     );
   });
 
-  it("has for each row a test, a campaign case, another proof, or the reason why there is none", () => {
+  it("has a test, a campaign case or another proof for each fault, or else the reason why there is none", () => {
     const open = FAULT_ROWS.filter(
       (one) => testsOf(one, files).length === 0 && !one.campaign && !one.also && !one.not,
     );
     assert.deepEqual(open, []);
   });
 
-  it("names campaign cases that npm run faults takes", () => {
+  it("names only campaign cases that npm run faults accepts", () => {
     for (const { campaign = [] } of FAULT_ROWS)
       for (const text of campaign) assert.doesNotThrow(() => parseFault(text));
   });
 
-  it("is printed with a line for each row, which names its tests", () => {
+  it("is printed with one line for each fault, which names that fault's tests", () => {
     const lines = faultMatrix()
       .split("\n")
       .filter((line) => /^\| F\d+ /.test(line));

@@ -1,12 +1,14 @@
-/** A fault with an F code, and what injects it here. Tests that name the row are found by its id. */
+/** A fault with an F code, and how it is injected. Its tests are found by searching for the code. */
 export interface FaultRow {
   readonly row: number;
   readonly fault: string;
   /** Faults of a campaign, as `--faults` takes them; the numbers are examples. */
   readonly campaign?: readonly string[];
-  /** What breaks it besides: a rehearsal, a contract test that does not name the row. */
+  /**
+   * Other ways in which it is tested, such as a rehearsal, or a contract test that does not name the code.
+   */
   readonly also?: string;
-  /** What is not injected, and why. A row with nothing else is open. */
+  /** What is not injected, and why. */
   readonly not?: string;
 }
 

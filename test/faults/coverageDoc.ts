@@ -39,7 +39,10 @@ project, and demands that the test named beside it turns red.
 | ------------------------------ | ----- | ---- |
 `;
 
-/** Test files that name the row; lists of planted hazards count as what runs them. */
+/**
+ * Returns the test files that name the fault's code. Planted hazards count as checks.test.ts, which runs
+ * them.
+ */
 export function testsOf({ row }: FaultRow, files: ReadonlyMap<string, string>): string[] {
   const named = new RegExp(`\\bF${row}\\b`);
   const found = [...files].filter(([, text]) => named.test(text)).map(([file]) => file);
@@ -49,7 +52,7 @@ export function testsOf({ row }: FaultRow, files: ReadonlyMap<string, string>): 
   return [...new Set(shown)].filter((file) => /\.test\.ts$/.test(file)).sort();
 }
 
-/** Every file below test/ that can name a row, by its path from there. */
+/** Returns the text of each file that can name a fault's code, by its path below test/. */
 export function testFiles(): ReadonlyMap<string, string> {
   const names = readdirSync(TESTS, { recursive: true, encoding: "utf8" }).filter(
     (name) =>

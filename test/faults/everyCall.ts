@@ -5,15 +5,17 @@ import type { PulumiStack } from "../../rehearsal/pulumi/pulumiStack";
 import { boundedRun } from "./boundedRun";
 import type { FaultedStage } from "./faultedStage";
 
-/** More than a stage has calls, each with two places to die at. */
+/** This is more than twice the number of calls in any stage. */
 const MOST_DEATHS = 1000;
-/** On end: a server that the last death left starting may stop a run in the gate, or in its step. */
+/**
+ * The limit for consecutive runs that fail without a kill, for example because a server is still starting.
+ */
 const IDLE_RUNS = 5;
 
 /**
- * Runs one stage again and again. In each run a step dies at the first place, before or after a mutating call, at which
- * none has died yet (F2); the run in which no such place is left has to end with 0.
- * @throws Error when runs fail without a new death
+ * Runs one stage repeatedly. Each run is killed at the first place, before or after a mutating call, at which
+ * no earlier run was killed (F2). Once no such place is left, the run must succeed.
+ * @throws Error if runs keep failing without being killed at a new place
  */
 export async function killAtEveryCall(
   stack: Pick<PulumiStack, "startUp" | "cancel">,

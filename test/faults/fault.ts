@@ -6,12 +6,7 @@ import type { RunStage } from "../../rehearsal/pulumi/runStages";
 import { RUN_STAGES } from "./movePath";
 import { mayBreakAt, mustHold, CLUSTER_FAULTS, clusterFaultLines, type ClusterFault } from "./clusterFault";
 
-/**
- * What happens to the whole run when a step has come to a call. int: Ctrl-C, once or twice. kill: a lost runner.
- * lost-state, half-state, old-state: killed, and Pulumi's checkpoint is gone, cut short, or the one before. evict: the pods of the server
- * and of Jobs are deleted, and the run goes on. served: killed, and somebody starts a stopped server by hand, which
- * takes writes until the next run. disk-full: the disk of Pulumi's backend has no byte left until the run has ended.
- */
+/** The faults that hit the whole run when a step reaches a call. `RUN_WORDS` describes each of them. */
 export const RUN_FAULTS = [
   "int-once",
   "int-twice",
@@ -32,14 +27,14 @@ export type Fault =
   | { readonly kind: "run"; readonly what: RunFault; readonly step: string; readonly call: number }
   | { readonly kind: "world"; readonly what: ClusterFault; readonly step: string; readonly call: number };
 
-/** A step has the same stage on each migration method that has it. */
+/** A step is in the same stage in every migration method that has it. */
 const STAGE_OF = new Map(
   Object.values(MIGRATION_METHODS)
     .flatMap((method) => planSteps(3, method))
     .map((record) => [record.id, record.stage]),
 );
 
-/** Stands for a step in the record and in failpoints: what Pulumi itself changes in a stage's resources. */
+/** This prefix makes a name like a step's for the changes that Pulumi itself makes to a stage's resources. */
 const RESOURCES = "resources-";
 
 export function resourcesOf(runStage: RunStage): string {
@@ -50,7 +45,7 @@ export function isOfResources(step: string): boolean {
   return step.startsWith(RESOURCES);
 }
 
-/** As `--faults` takes it: `carry:2:after:kill`, `proxy:cutover:429:3`, `run:int-twice:carry:2`, `world:drain:flip:1`. */
+/** Formats a fault as `--faults` takes it, such as `carry:2:after:kill` or `proxy:cutover:429:3`. */
 export function faultText(fault: Fault): string {
   if (fault.kind === "run" || fault.kind === "world")
     return `${fault.kind}:${fault.what}:${fault.step}:${fault.call}`;
@@ -62,7 +57,7 @@ export function faultText(fault: Fault): string {
   return [step, call, when, what].join(":");
 }
 
-/** @throws Error that shows the wanted forms. */
+/** @throws Error that lists the accepted forms */
 export function parseFault(text: string): Fault {
   const [kind = "", first = "", second = "", third = ""] = text.split(":");
   const wrong = () =>
@@ -102,7 +97,7 @@ export function parseFault(text: string): Fault {
   }
 }
 
-/** The run stage in which a fault is done; undefined for a step that is in none. */
+/** Returns the stage in which a fault is injected, or undefined if its step is in no stage. */
 export function stageOf(fault: Fault): RunStage | undefined {
   if (fault.kind === "proxy") return fault.stage;
   return stageOfStep(fault.kind === "failpoint" ? fault.point.step : fault.step);
@@ -113,7 +108,9 @@ export function stageOfStep(step: string): RunStage | undefined {
   return RUN_STAGES.find((one) => one === stage);
 }
 
-/** True when a run may end well although its fault was reached: it was tried again, or waited out. */
+/**
+ * Returns true if a run may succeed despite the fault, because it retries or waits until the fault is over.
+ */
 export function mayBeAbsorbed(fault: Fault): boolean {
   if (fault.kind === "proxy") return true;
   if (fault.kind === "world") return !mustHold(fault.what, fault.step);
@@ -122,7 +119,7 @@ export function mayBeAbsorbed(fault: Fault): boolean {
   return fault.point.what !== "kill" && fault.point.what !== "hold";
 }
 
-/** Every form of a fault, with what it does: what `npm run faults -- --list` prints. STEP and CALL come from a run. */
+/** Returns every form of a fault with its description, for `npm run faults -- --list`. */
 export function faultList(): string[] {
   return [
     "STEP:CALL:before|after:kill|hold|lost|429|500 (F1, F2, F7, F12, F13): the step dies, is killed, gets no reply or that answer, before or after its numbered mutating call; after: kill, hold, lost; a program such as git or helm, or a file, has no 429 and 500",

@@ -20,7 +20,7 @@ import { cutOf, CLUSTER_FAULT_RECORDS, type ClusterFault } from "./clusterFault"
 const POD = "openbao-0";
 const COPY_SECONDS = 60;
 
-/** The deeds themselves; a test brings its own. */
+/** The actions that break and repair the cluster. A test can replace them. */
 export interface InjectorActions {
   cut(node: NodeLayout, what: NonNullable<ReturnType<typeof cutOf>>): Promise<void>;
   slow(node: NodeLayout): Promise<void>;
@@ -41,7 +41,7 @@ const REAL: InjectorActions = {
   heal: healInjected,
 };
 
-/** Breaks one thing in the cluster at its time, and puts it right again. */
+/** Injects one cluster fault when it is due, and repairs it afterwards. */
 export class FaultInjector {
   private brokenAt: number | undefined;
   private healed = false;
@@ -57,7 +57,7 @@ export class FaultInjector {
     return this.brokenAt !== undefined;
   }
 
-  /** Called again and again while the run goes on. @param due whether the run has come to the fault */
+  /** Is called repeatedly during the run. @param due whether the run has reached the fault */
   async tick(due: boolean): Promise<void> {
     if (this.brokenAt === undefined) {
       if (!due) return;
@@ -68,7 +68,7 @@ export class FaultInjector {
     if (lasts !== "run" && this.now() >= this.brokenAt + lasts * 1000) await this.heal();
   }
 
-  /** Once the run has ended, however it ended. */
+  /** Repairs the fault, unless it was never injected or is already repaired. */
   async heal(): Promise<void> {
     if (this.brokenAt === undefined || this.healed) return;
     await this.deeds.heal(this.kube);
@@ -113,7 +113,7 @@ export class FaultInjector {
     await this.kube.waitFor<V1Pod & KubeObject>(podsPath(SOURCE_NAMESPACE), POD, hasStarted, wait);
   }
 
-  /** By the label that the active node gives itself: after the drill any of them may lead. */
+  /** Finds a standby by its label, because any server may be the leader after the failover test. */
   private async standby(): Promise<string> {
     const pods = await this.kube.list<V1Pod & KubeObject>(`/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`, {
       labelSelector: "component=server,openbao-active=false",
@@ -123,7 +123,9 @@ export class FaultInjector {
     return name;
   }
 
-  /** By its data volume: the pod itself may be away in the cutover. */
+  /**
+   * Returns the first server's node. If the pod does not exist during the cutover, its volume names the node.
+   */
   private async nodeOfServer(): Promise<string> {
     const pods = `/api/v1/namespaces/${SOURCE_NAMESPACE}/pods`;
     const placed = (await this.kube.find<V1Pod & KubeObject>(`${pods}/${POD}`))?.spec?.nodeName;

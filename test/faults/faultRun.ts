@@ -34,13 +34,13 @@ import { pastGate, runFaultedStage, type FaultedStage } from "./faultedStage";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { serverLog } from "../../rehearsal/cluster/servers";
 
-/** Each acknowledged write is an item that each inventory of the run reads, and the look at its end. */
+/** Writes are spaced out, because every inventory and the final comparison read each acknowledged write. */
 const WRITE_EVERY_MS = 200;
-/** Where a step dies at every call, the move takes an hour. */
+/** The interval for --every-call, with which a migration takes an hour. */
 const WRITE_SELDOM_MS = 3000;
-/** While packets are lost a wait goes to its bound: the next plain run has to go on from there, sooner. */
+/** While packets are lost, a wait lasts until its timeout. A short timeout lets the next run start sooner. */
 const POD_TIMEOUT_SECONDS = 120;
-/** The hook that tries once: with the one that waits, each follower of each run would take two minutes. */
+/** The postStart hook tries only once. With the hook that waits, each follower would take two minutes. */
 const HOOK = "once";
 
 export interface FaultRunOptions {
@@ -52,31 +52,36 @@ export interface FaultRunOptions {
   readonly path: MovePath;
   /** The source's data volumes are small file systems of their own. @default false */
   readonly smallVolumes?: boolean;
-  /** Stands between the steps and the API server; `kubeconfig` leads through it. */
+  /** The proxy between the steps and the API server, to which `kubeconfig` points. */
   readonly proxy: FaultProxy;
   readonly faults: ReadonlyMap<RunStage, readonly Fault[]>;
-  /** So often the leader is killed once the move has ended. @default 0 */
+  /** How often the leader is killed after the migration. @default 0 */
   readonly leaderKills?: number;
-  /** In place of `faults`: stages in which a step dies before and after each mutating call, once each. @default none */
+  /**
+   * Replaces `faults` in these stages: a step is killed once before and after each mutating call. @default
+   * none
+   */
   readonly everyCall?: readonly RunStage[];
   readonly log: (line: string) => void;
 }
 
 export interface FaultRunResult {
   readonly stages: readonly FaultedStage[];
-  /** Every fault of the run, as `--faults` takes them, those of stages that it did not come to as well. */
+  /** All faults of the run in the form of `--faults`, including those that it did not reach. */
   readonly planned: string;
-  /** Each claim or oracle that did not hold, in words; empty when the run passed. */
+  /** A message for each claim or final check that failed. It is empty if the run passed. */
   readonly failures: readonly string[];
   readonly acknowledged: number;
-  /** Seconds of each part of the run: where its time goes. */
+  /** The seconds that each phase of the run took. */
   readonly phases?: Readonly<Record<string, number>>;
   readonly calls: readonly RecordedCall[];
   /** Milliseconds without an acknowledged write after each kill of a leader. */
   readonly failovers?: readonly number[];
 }
 
-/** One whole move from a fresh source, with the faults given, and every oracle at its end. Never throws for a finding. */
+/**
+ * Migrates a fresh source with the given faults, and checks the result. Failures are returned, not thrown.
+ */
 export async function faultRun(options: FaultRunOptions): Promise<FaultRunResult> {
   const { kube, runDir, faults } = options;
   mkdirSync(runDir, { recursive: true, mode: 0o700 });
@@ -84,7 +89,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunResult
   const stack = await freshSource(options, phases);
   const before = await lookBefore(kube);
   const record = join(runDir, "calls");
-  // Its token ends with the store that a reseed gives up.
+  // A reseed has no client load, because the client's token would be lost with the old store.
   const load = REHEARSED_METHODS[options.path.method].makesNewKeys
     ? undefined
     : await startLoad(runDir, {
@@ -118,7 +123,7 @@ export async function faultRun(options: FaultRunOptions): Promise<FaultRunResult
   };
 }
 
-/** Adds to `failures` why they could not be killed so often. */
+/** Kills the leaders, and returns the times of the kills. An error is added to `failures`. */
 async function leadersKilled(
   { kube, leaderKills = 0, log }: FaultRunOptions,
   failures: string[],
@@ -131,7 +136,7 @@ async function leadersKilled(
   }
 }
 
-/** What a run that failed left broken is mended, its source removed, and a new one made. @returns the stack that moves it */
+/** Repairs what an earlier run left broken, and installs a new source. @returns the stack that migrates it */
 async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promise<PulumiStack> {
   const { kube, kubeconfig, runDir, keys, seed, log } = options;
   const { method, sops = false, seal = ONE_KEY } = options.path;
@@ -150,7 +155,7 @@ async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promis
   await installSource({ keys, seed, log: () => undefined, kube, ...source });
   if (makesNewKeys) await installReseedJob(kube, PLATFORM_NAMES);
   const samples = [await startExternalSecrets(kube, PLATFORM_NAMES)];
-  // After the sample: what a snapshot at hand lacks is lost, and an ExternalSecret of it would have nothing to read.
+  // The snapshot must include the sample secret, or the ExternalSecret would find nothing after the restore.
   if (isRestored) await saveSourceSnapshot(kube, runDir, { names: PLATFORM_NAMES });
   await acceptAlerts(kube);
   const others = { method, delivery: "flux", flux: false, elsewhere: false } as const;
@@ -165,12 +170,12 @@ async function freshSource(options: FaultRunOptions, phases: PhaseClock): Promis
   return new PulumiStack({ runDir, kubeconfig, config, env: loudEnv(watchedFolder(runDir)), log });
 }
 
-/** Of the leak scan. */
+/** Returns the folder that the leak scan watches. */
 function watchedFolder(runDir: string): string {
   return join(runDir, "watched");
 }
 
-/** Every stage, with its faults where it has any; the first that does not end with 0 is the last. */
+/** Runs the stages with their faults, and ends at the first stage that cannot be completed. */
 async function moveWithFaults(
   { runDir, kube, proxy, faults, everyCall, path, log }: FaultRunOptions,
   stack: PulumiStack,
@@ -182,7 +187,7 @@ async function moveWithFaults(
     const runStages = stageOrder(path);
     for (const [at, name] of runStages.entries()) {
       await selectRunStage(stack, name, path);
-      // A stage that comes again after a way back has its faults then.
+      // A stage that is repeated after a rollback gets its faults in the repetition.
       const here = runStages.lastIndexOf(name) === at ? faults.get(name) : undefined;
       if (everyCall?.includes(name) === true) {
         const done = await killAtEveryCall(stack, runDir);
@@ -198,10 +203,11 @@ async function moveWithFaults(
       }
       phases.end(name);
     }
-    // The gate stops a run while a server is away: that it does says nothing of what a second run would change.
+    // The last run must show that nothing is left to change, and the gate would block it while a server is
+    // down.
     const pods = podsOf(PLATFORM_NAMES, finalServers({ ...path, replicas: 3 }));
     await untilServersAreReady(kube, pods);
-    // All that were evicted at once are Ready as followers before they elect a leader.
+    // Servers that were evicted together become Ready as followers before they elect a leader.
     await wholeCluster(healthOfServers(kube, pods), "the last run");
     return { stages, failures: [], noChange: changedNothing(await pastGate(() => stack.up())) };
   } catch (error) {
@@ -243,7 +249,7 @@ async function cleanStage(
     throw new Error(`stage ${name} without a fault ended with ${run.code}:\n${run.output.slice(-1500)}`);
 }
 
-/** Writes each server's log into `folder`, one file a pod, for a run whose end is not understood. */
+/** Writes each server's log to a file in `folder`, for the analysis of a failed run. */
 async function keepServerLogs(kube: KubeClient, namespace: string, folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const path = `/api/v1/namespaces/${namespace}/pods`;

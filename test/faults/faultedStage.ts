@@ -6,12 +6,14 @@ import { faultText, mayBeAbsorbed, type Fault } from "./fault";
 import { STOPPED } from "../../components/gate/report";
 import { withoutReason, wrongOutcome } from "./wrongOutcome";
 
-/** A fault may leave a Lease or a Job that the first plain `pulumi up` still meets. */
+/** The first `pulumi up` after a fault may still fail on a Lease or a Job that the fault has left. */
 const PLAIN_RUNS = 3;
-/** A server that the fault has taken away needs a while to come back: until then the gate stops each run, and nothing is touched. */
+/** How long the gate may keep blocking runs while a server recovers from the fault. */
 const GATE_MS = 180_000;
 
-/** A run that the gate stopped, for want of an answer from a busy machine, says nothing of the stage: it is made once more. */
+/**
+ * Repeats a run once if the gate blocked it, because a busy machine can make the gate's requests time out.
+ */
 export async function pastGate(up: () => Promise<PulumiRun>): Promise<PulumiRun> {
   const run = await up();
   return run.output.includes(STOPPED) ? await up() : run;
@@ -20,22 +22,23 @@ export async function pastGate(up: () => Promise<PulumiRun>): Promise<PulumiRun>
 export interface FaultedStage {
   /** The faults in their order, as `--faults` takes them. */
   readonly fault: string;
-  /** How many of them the runs came to. */
+  /** How many of the faults were reached. */
   readonly reached: number;
-  /** Which they are, as `--faults` takes them. */
+  /** The faults that were reached, as `--faults` takes them. */
   readonly hit: readonly string[];
   readonly faults: number;
-  /** Plain `pulumi up` runs until one ended with 0. */
+  /** How many runs without a fault were needed to finish the stage. */
   readonly plainRuns: number;
-  /** Why each run that a cluster fault held did not go on, in its own words. */
+  /** The reason that each run gave which failed because of a cluster fault. */
   readonly said?: readonly string[];
-  /** What each plain run that did not end with 0 said. */
+  /** The end of the output of each run that failed without a fault. */
   readonly held: readonly string[];
 }
 
 /**
- * Runs one stage with its faults, one run a fault, then plain `pulumi up` until it ends with 0.
- * @throws Error when a run claims success though it was killed or had to hold, ends without a reason, or plain runs do not end with 0.
+ * Runs one stage once for each fault, and then without a fault until it succeeds.
+ * @throws Error if a run succeeds although it must fail, if it fails without a reason, or if the stage cannot
+ * be finished
  */
 export async function runFaultedStage(breaker: Breaker, faults: readonly Fault[]): Promise<FaultedStage> {
   const { stack } = breaker;
@@ -49,7 +52,7 @@ export async function runFaultedStage(breaker: Breaker, faults: readonly Fault[]
     ended = broken.run.code === 0;
     const wrong = broken.reached ? wrongEnd(fault, broken.run) : undefined;
     if (wrong !== undefined) throw new Error(`${faultText(fault)}: ${wrong}`);
-    // A stage that is done has nothing left for the second fault, and no lock.
+    // A finished stage has no work left for the second fault, and no lock to cancel.
     if (ended) break;
     if (broken.reached && fault.kind === "world") said.push(failureReason(broken.run.output));
     await stack.cancel();

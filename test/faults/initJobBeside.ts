@@ -11,17 +11,23 @@ import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { untilReady } from "../support/podReady";
 
-/** The store may have to go, and then the keys have to be put back: each refusal says what comes next. */
+/**
+ * Recovery can take several refusals, each with one command: first remove the store, then restore the keys.
+ */
 const REFUSALS = 3;
 
 const POD = "openbao-0";
 const SECONDS = 60;
-/** The commands that a refusal prints: an empty store is taken away, and keys are put back from their copy. */
+/**
+ * The commands that a refusal prints: one removes an empty store, and one restores the keys from their copy.
+ */
 const EMPTY_STORE = /kubectl (?:--context \S+ )?-n \S+ exec \S+ -- rm -rf(?: \/[-\w./]*\w)+/;
 const PUT_BACK =
   /kubectl (?:--context \S+ )?-n \S+ get secret \S+ -o 'jsonpath=[^']+' \| kubectl (?:--context \S+ )?-n \S+ patch secret \S+ --type merge --patch-file \/dev\/stdin/;
 
-/** A vault-config style Job beside a run (hazards I2, F57), and afterwards a person who does what the run's refusal says. */
+/**
+ * Runs a Job that initialises the server during a run (hazards I2, F57), and then follows the run's remedies.
+ */
 export class InitJobBeside implements BesideRun {
   broken = false;
   private said: InitJobWord | undefined;
@@ -32,7 +38,10 @@ export class InitJobBeside implements BesideRun {
     private readonly obey = doAsTold,
   ) {}
 
-  /** The run sleeps until the Job has tried: awake, it is always the first to reach the empty server. */
+  /**
+   * Suspends the run until the Job has tried, because the run would otherwise always initialise the server
+   * first.
+   */
   async tick(due: boolean, run: ChildProcess): Promise<void> {
     if (!due || this.broken) return;
     this.broken = true;
@@ -45,7 +54,7 @@ export class InitJobBeside implements BesideRun {
     }
   }
 
-  /** @throws Error when the run claims success on a store that the Job has made */
+  /** @throws Error if the run succeeds on a store that the Job has initialised */
   async settle(run: PulumiRun): Promise<void> {
     if (this.said !== "initialised") return;
     if (run.code === 0)
@@ -63,12 +72,12 @@ export class InitJobBeside implements BesideRun {
   }
 }
 
-/** The command that the output of a run tells a person to enter; undefined where it tells of none. */
+/** Returns the command that a run's output tells the user to enter, if there is one. */
 export function toldCommand(output: string): string | undefined {
   return (EMPTY_STORE.exec(output) ?? PUT_BACK.exec(output))?.[0];
 }
 
-/** Does what a refusal says, by its own words. @returns false where it names no command */
+/** Follows the remedy in a refusal. @returns false if the refusal names no command */
 export async function doAsTold(
   kube: KubeClient,
   output: string,
@@ -78,13 +87,13 @@ export async function doAsTold(
   if (command === undefined) return false;
   await enter(command);
   if (!EMPTY_STORE.test(command)) return true;
-  // "... and delete the pod".
+  // The remedy also says to delete the pod.
   await kube.remove(`${podsPath(SOURCE_NAMESPACE)}/${POD}`);
   await untilReady(kube, POD, `${POD} to start again on an empty volume`);
   return true;
 }
 
-/** As it is pasted into a terminal. @throws Error with what kubectl said */
+/** Runs a command as if it were pasted into a terminal. @throws Error with kubectl's message */
 async function enterInShell(command: string): Promise<void> {
   const PATH = `${dirname(toolPath("kubectl"))}:${process.env["PATH"] ?? ""}`;
   await promisify(execFile)("/bin/sh", ["-c", command], {

@@ -1,4 +1,4 @@
-// After the move whoever leads is killed, again and again, while clients write (F70).
+// Kills the leader repeatedly after the migration, while clients write (F70).
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
@@ -9,17 +9,17 @@ import { healthOfServers, wholeCluster, type LookAtHealth } from "../support/fix
 import { readFileSync } from "node:fs";
 import { clusterPids } from "../../rehearsal/cluster/cgroups";
 
-/** What it is done with; a test brings its own. */
+/** The operations on the servers. A test can replace them. */
 export interface LeaderDeeds {
   readonly look: LookAtHealth;
-  /** Ends the server of this ordinal at once; its pod is made anew. */
+  /** Kills the server with this ordinal, and replaces its pod. */
   kill(ordinal: number): Promise<void>;
 }
 
 /**
- * Kills the leader so many times, each time once all servers are there again.
- * @returns when each was killed, in milliseconds since the epoch
- * @throws Error when there are not one leader and its followers again in time
+ * Kills the leader `times` times, and waits after each kill until all servers are back.
+ * @returns the time of each kill, in milliseconds since the epoch
+ * @throws Error if the cluster does not have a leader and all its followers again in time
  */
 export async function killLeaders(
   deeds: LeaderDeeds,
@@ -42,7 +42,7 @@ export function failoversOf(seen: LoadLog, killedAt: readonly number[]): number[
   return killedAt.map((at, n) => longestOutage(seen, at, killedAt[n + 1]).lengthMs);
 }
 
-/** On the throw-away cluster of this machine. */
+/** Returns the real operations, for the throw-away cluster on this machine. */
 export function leaderDeeds(kube: KubeClient): LeaderDeeds {
   return {
     look: healthOfServers(kube),
@@ -50,7 +50,7 @@ export function leaderDeeds(kube: KubeClient): LeaderDeeds {
       const path = `${podsPath(SOURCE_NAMESPACE)}/${PODS[ordinal]}`;
       const uid = (await kube.get<KubeObject>(path)).metadata?.uid ?? "";
       killServer(uid);
-      // A container that dies often is started later and later; a new pod has died never.
+      // Replacing the pod avoids the kubelet's growing back-off for a container that dies often.
       await kube.remove(path, { preconditions: { uid } });
     },
   };
@@ -60,9 +60,9 @@ export function leaderDeeds(kube: KubeClient): LeaderDeeds {
 type ProcReader = (pid: number, file: "cgroup" | "cmdline") => string;
 
 /**
- * Ends OpenBao in a pod of the throw-away cluster by SIGKILL, as a machine does that loses its power: no goodbye, no
- * hand-over. Nothing else of the machine is looked at.
- * @throws Error when no server runs in that pod
+ * Kills OpenBao in a pod of the throw-away cluster with SIGKILL, so that it cannot hand over the leadership.
+ * Only the processes of that cluster are examined.
+ * @throws Error if no server runs in that pod
  */
 export function killServer(
   podUid: string,

@@ -9,27 +9,27 @@ import { parseSeal, sealText, type SourceSeal } from "../../rehearsal/options/se
 /** Every run stage that a fault can be in. */
 export const RUN_STAGES: readonly RunStage[] = [...MIGRATION_STAGES, "rollback", "cleanup"];
 
-/** The way that each run of a campaign takes. */
+/** The kind of migration that each run of a campaign makes. */
 export interface MovePath {
   /** The migration method. @default migrate */
   readonly method: MethodName;
-  /** What the source runs on. @default Raft with one node for all paths but migrate */
+  /** The source's storage. @default Raft with one node for all methods except migrate */
   readonly storage?: "file";
-  /** The new keys of a reseed are kept in Git, encrypted by the real sops, which is built once. */
+  /** Keeps the new keys of a reseed in Git, encrypted with the real sops. */
   readonly sops?: boolean;
-  /** Goes to this stage without a fault, takes the move back, and moves again. @default no way back */
+  /** Migrates to this stage without a fault, rolls back, and migrates again. @default no rollback */
   readonly rollback?: Stage;
   /** After stage land, removes the old file storage. */
   readonly cleanup: boolean;
-  /** What opens the source. @default one key in the key Secret */
+  /** The source's seal. @default one key in the key Secret */
   readonly seal?: SourceSeal;
-  /** One `pulumi up` goes through all stages, as of a stack that starts with its last one. @default a run a stage */
+  /** Runs all stages in one `pulumi up`. @default one run for each stage */
   readonly atOnce?: boolean;
   /** The last stage. @default land */
   readonly until?: Stage;
 }
 
-/** The run that does a stage's steps: at once, the one that goes to the last stage. */
+/** Returns the stage of the run that executes a stage's steps. With `atOnce`, that is the last stage. */
 export function runStageOf(stage: RunStage | undefined, atOnce: boolean): RunStage | undefined {
   return atOnce && isStage(stage) ? "land" : stage;
 }
@@ -38,7 +38,7 @@ function isStage(runStage: RunStage | undefined): boolean {
   return MIGRATION_STAGES.some((stage) => stage === runStage);
 }
 
-/** As options of `npm run faults`; "" for a plain migrate. */
+/** Formats the path as options of `npm run faults`. The defaults give "". */
 export function pathText({
   method,
   storage,

@@ -5,7 +5,7 @@ import { verifyAcknowledged } from "../../rehearsal/load/verifyAcknowledged";
 import { keyProblems } from "./oracles";
 import { FakeKube } from "../support/fakes/fakeKube";
 
-describe("the acknowledged writes of a client, read again (F23)", () => {
+describe("the verification of a client's acknowledged writes (F23)", () => {
   const write = (sequence: number, ok: boolean): Attempt => {
     const code = ok ? 200 : 503;
     return { op: "write", sequence, try: 1, startMs: sequence, endMs: sequence + 1, ok, code };
@@ -14,7 +14,7 @@ describe("the acknowledged writes of a client, read again (F23)", () => {
     prefix: "secret/data/load/x",
     attempts: [1, 2, 3, 4].map((sequence) => write(sequence, sequence !== 4)),
   };
-  /** What the server says of each sequence number. */
+  /** Verifies the log against a server that gives these replies, by sequence number. */
   const check = (answers: Readonly<Record<string, OpenBaoReply>>) =>
     verifyAcknowledged(
       {
@@ -27,7 +27,7 @@ describe("the acknowledged writes of a client, read again (F23)", () => {
     );
   const holds = (seq: number): OpenBaoReply => ({ status: 200, body: { data: { data: { seq } } } });
 
-  it("are there, lost, or others; one that got no 200 is not asked for", async () => {
+  it("reports the writes that are lost or have another value, and skips a write that was not acknowledged", async () => {
     const gone = { status: 404, body: undefined };
     assert.deepEqual(await check({ 1: holds(1), 2: gone, 3: holds(1) }), {
       checked: 3,
@@ -36,11 +36,11 @@ describe("the acknowledged writes of a client, read again (F23)", () => {
     });
   });
 
-  it("are not taken for there when the server gives no proof", () =>
+  it("throws if the server answers a read with HTTP 500, instead of counting that write as present", () =>
     assert.rejects(check({ 1: holds(1), 2: { status: 500, body: undefined }, 3: holds(3) })));
 });
 
-describe("the key Secret after a campaign's run (F1, F26)", () => {
+describe("the check of the key Secret after a run of a fault campaign (F1, F26)", () => {
   const secretOf = (unsealKey: string, rootToken: string) => ({
     "unseal-key": Buffer.from(unsealKey).toString("base64"),
     "root-token": Buffer.from(rootToken).toString("base64"),
@@ -52,7 +52,7 @@ describe("the key Secret after a campaign's run (F1, F26)", () => {
     return keyProblems({ kube, path: { method: "migrate" } as never, before });
   };
 
-  it("is what it was, or the run has failed", async () => {
+  it("reports a failure if, and only if, the unseal key or the root token has changed", async () => {
     assert.deepEqual(await faults("key", "token"), []);
     for (const [unsealKey, rootToken] of [
       ["other", "token"],

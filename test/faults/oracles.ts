@@ -17,12 +17,12 @@ import { conceal } from "../../components/openbao/keys/concealed";
 
 const SOURCE = { names: PLATFORM_NAMES, tls: false, replicas: 3 };
 
-/** Begins each failure that is a claim on content, since a fault's name or a run's output may hold any word. */
+/** The prefix of each failure about lost content. Searching for a word could also match a run's output. */
 export const NOT_WHOLE = "content is not whole: ";
 
-/** What a move is held against at its end. */
+/** The state before a migration, with which its result is compared. */
 export interface StoreBefore {
-  /** What the key Secret holds, by the names of its keys, in base64. */
+  /** The data of the key Secret, in base64. */
   readonly keys: Readonly<Record<string, string>>;
   readonly clusterId: string;
 }
@@ -46,12 +46,14 @@ interface Moved {
   readonly path: MovePath;
   readonly stack: PulumiStack;
   readonly before: StoreBefore;
-  /** Of the client load; undefined for a reseed. */
+  /** The log of the client load. It is undefined for a reseed. */
   readonly seen: LoadLog | undefined;
   readonly noChange: boolean;
 }
 
-/** Each claim of a passed move that the cluster does not bear out, or why it could not be looked at, in words. */
+/**
+ * Returns a message for each claim about the migration that is false, or the error that prevented the checks.
+ */
 export async function unheldClaims(moved: Moved): Promise<string[]> {
   try {
     return unheldWords(await claimsOfMove(moved));
@@ -60,7 +62,10 @@ export async function unheldClaims(moved: Moved): Promise<string[]> {
   }
 }
 
-/** Pure; those on content begin with what the summary counts as lost. */
+/**
+ * Returns a message for each false claim. Claims about content get the prefix that the summary counts as
+ * lost.
+ */
 export function unheldWords(claims: readonly Claim[]): string[] {
   return claims
     .filter(({ holds }) => !holds)
@@ -93,7 +98,7 @@ async function claimsOfMove({
   ];
 }
 
-/** Only a reseed makes new keys. */
+/** Reports a changed key Secret, except after a reseed, which makes new keys. */
 export async function keyProblems({
   kube,
   path: { method },
@@ -108,9 +113,9 @@ export async function keyProblems({
 }
 
 /**
- * The last fault may have evicted them, and what the hook does takes a while. The program has no part in it: its run has
- * ended, and what the fault took away is to come back by itself.
- * @throws Error that names the server that does not, after 2 minutes
+ * Waits for the servers after the last run, because the last fault may have evicted them. They must come back
+ * without the program's help.
+ * @throws Error that names a server which is not Ready after 2 minutes
  */
 export async function untilServersAreReady(kube: KubeClient, pods: readonly string[]): Promise<void> {
   for (const pod of pods) await untilReady(kube, pod, `pod ${pod} to be Ready after the last run`);

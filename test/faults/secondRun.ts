@@ -31,7 +31,7 @@ export class SecondRun implements BesideRun {
     return Promise.resolve();
   }
 
-  /** The second is held to what the first is: it ends well, or says who is at work. */
+  /** Like the first run, the second must either succeed or name the other run that holds the Lease. */
   async settle(): Promise<void> {
     if (!this.broken || this.started === undefined) return;
     this.judge(await boundedRun(this.started, "the second run", undefined, this.seconds));
@@ -51,8 +51,8 @@ export class SecondRun implements BesideRun {
 }
 
 /**
- * One whose gate has passed before the first run began, and whose machine slept since: nothing but the Lease is left to
- * keep the two apart.
+ * A second run that passed its gate before the first run began, and has been suspended since. Only the Lease
+ * can keep the two runs apart.
  */
 export class WokenRun extends SecondRun {
   private awake = false;
@@ -61,7 +61,7 @@ export class WokenRun extends SecondRun {
     return this.awake;
   }
 
-  /** @throws Error when the run ends, or hangs, before its gate has judged */
+  /** Starts the run, and suspends it after its gate. @throws Error if it ends or hangs before that */
   async fallAsleep(seconds = GATE_SECONDS): Promise<void> {
     const started = (this.started = this.stack.startUp());
     let said = "";
@@ -92,7 +92,7 @@ export class WokenRun extends SecondRun {
   }
 }
 
-/** One that sleeps, its gate passed. @throws Error when the gate gives no judgement */
+/** Returns a run that is suspended after its gate has passed. @throws Error if the gate does not pass */
 export async function sleepingRun(stack: Pick<PulumiStack, "startUp">): Promise<WokenRun> {
   const run = new WokenRun(stack);
   await run.fallAsleep();

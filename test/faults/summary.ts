@@ -14,8 +14,8 @@ export interface NumberedRun {
 }
 
 /**
- * Lines of the summary that a campaign ends with; counts only what was reached and seen.
- * @param calls of the run without a fault; none where faults were named
+ * Returns the summary of a campaign, which counts only the faults that were reached.
+ * @param calls the calls of the run without a fault, which are empty if the user has named the faults
  */
 export function summaryOf(
   runs: readonly NumberedRun[],
@@ -44,7 +44,7 @@ export function summaryOf(
   ];
 }
 
-/** A fault of the API server counts requests, not calls of a step: it says of no call that it was broken. */
+/** Proxy faults are left out, because they are numbered by request and not by a step's call. */
 function coverageOf(stages: readonly FaultedStage[], calls: readonly RecordedCall[]): string {
   const hit = stages.flatMap((stage) => stage.hit.map(parseFault)).filter(({ kind }) => kind !== "proxy");
   const broken = calls.filter((call) => hit.some((fault) => isAt(fault, call, new Map())));

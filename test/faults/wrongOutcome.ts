@@ -5,16 +5,18 @@ interface EndedRun {
   readonly output: string;
 }
 
-/** What a run did that came to a cluster fault and must not; undefined when it did right. */
+/**
+ * Returns what is wrong with the outcome of a run that reached a cluster fault, or undefined if it is right.
+ */
 export function wrongOutcome(what: ClusterFault, run: EndedRun, step?: string): string | undefined {
   if (run.code === 0) return mustHold(what, step) ? "the run claims success, and it must hold" : undefined;
   return withoutReason(run, CLUSTER_FAULT_RECORDS[what].says);
 }
 
 /**
- * Undefined for a run that went on, or says why it did not.
- * @param says what it must say. @default a hazard's or fault's id, a wait that names what it waited for, a step's own
- * reason, or a finding of the gate
+ * Returns an error message if a run failed without giving a reason.
+ * @param says what the output must contain. @default a code, a timeout that names what it waited for, a
+ * step's own reason, or a finding of the gate
  */
 export function withoutReason(
   { code, output }: EndedRun,

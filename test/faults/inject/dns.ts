@@ -7,7 +7,10 @@ const DEPLOYMENTS = `/apis/apps/v1/namespaces/${SYSTEM}/deployments`;
 const NAME = "coredns";
 const SECONDS = 60;
 
-/** Stops the throw-away cluster's DNS, and waits until no server of it is left: one that ends answers to its last moment. */
+/**
+ * Stops the throw-away cluster's DNS, and waits until its pods are gone, because a terminating pod still
+ * answers.
+ */
 export async function stopDns(kube: KubeClient): Promise<void> {
   await kube.mergePatch(`${DEPLOYMENTS}/${NAME}`, { spec: { replicas: 0 } });
   await kube.waitFor<KubeObject>(
@@ -18,7 +21,7 @@ export async function stopDns(kube: KubeClient): Promise<void> {
   );
 }
 
-/** Starts it again where it was stopped, and waits until it answers. */
+/** Starts the DNS again if it was stopped, and waits until it is ready. */
 export async function startDns(kube: KubeClient): Promise<void> {
   const deployment = await kube.find<V1Deployment & KubeObject>(`${DEPLOYMENTS}/${NAME}`);
   if (deployment?.spec?.replicas !== 0) return;

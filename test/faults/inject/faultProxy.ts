@@ -6,10 +6,14 @@ import type { Duplex } from "node:stream";
 import { parse, stringify } from "yaml";
 
 /**
- * What goes wrong with one request. 409 to 504: the answer, without effect. refuse: no connection. lost: the effect
- * happens, and its reply is cut. cut: a stream (port-forward, watch, exec) ends after its first bytes. away: from that
- * request on the API server refuses every one, those of the Lease too, and open connections end. stall: from then on it
- * lets them all wait.
+ * The faults of the API server.
+ * 409 to 504: the request gets that status, and has no effect.
+ * refuse: the connection is closed.
+ * lost: the request takes effect, but its reply is lost.
+ * cut: a stream (port-forward, watch, exec) ends after its first bytes.
+ * away: from this request on, all requests are refused, including the Lease's, and open connections are
+ * closed.
+ * stall: from this request on, all requests wait.
  */
 export const PROXY_FAULTS = [
   "409",
@@ -25,45 +29,48 @@ export const PROXY_FAULTS = [
 ] as const;
 export type ProxyFault = (typeof PROXY_FAULTS)[number];
 
-/** True for a fault of the whole API server, which lasts. */
+/** Returns true for a fault that affects all requests for some time. */
 export function isOutage(what: string): boolean {
   return what === "away" || what === "stall";
 }
 
-/** One of Pulumi's own changes to a resource gets no answer, until the run is killed: before its effect, or after it. */
+/**
+ * Withholds the answer to one of Pulumi's own changes until the run is killed, before or after the change's
+ * effect.
+ */
 export type HeldResource = "held-before" | "held-after";
 
 export interface ArmedFault {
   readonly what: ProxyFault | HeldResource;
-  /** Number of the request, from 1, among those that the fault can be done to; `times` in a row are hit. */
+  /** The number of the request, from 1, among those to which the fault can apply. */
   readonly at: number;
-  /** Of an outage: its seconds. @default 1 */
+  /** How many consecutive requests are hit, or the seconds of an outage. @default 1 */
   readonly times?: number;
 }
 
 export interface ProxyOptions {
-  /** The API server behind it. */
+  /** The URL of the real API server. */
   readonly upstream: string;
-  /** Trust, and the credentials that every request is sent with. */
+  /** The CA and the client credentials for the requests to the API server. */
   readonly client?: https.AgentOptions;
-  /** The certificate that it shows. @default plain HTTP, for tests */
+  /** The proxy's own certificate. @default plain HTTP, for tests */
   readonly server?: { readonly cert: Buffer; readonly key: Buffer };
 }
 
 /** A proxy between the steps and the API server that breaks chosen requests. */
 export interface FaultProxy {
   readonly url: string;
-  /** Sets the fault for the requests from now on, in place of an earlier one. */
+  /** Sets the fault for future requests, and replaces an earlier one. */
   arm(fault: ArmedFault | undefined): void;
   /** "METHOD PATH" of the requests that were hit since the last `arm`. */
   hit(): readonly string[];
-  /** From now on tells of each change that Pulumi itself makes to a resource, beside those of the steps. */
+  /** Sets a listener for each change that Pulumi itself, and not a step, makes to a resource. */
   tell(listener: ((label: string) => void) | undefined): void;
   stop(): Promise<void>;
 }
 
 const STATUS = /^\d{3}$/;
-/** As the Kubernetes provider names itself. */
+/** The user agent of Pulumi's Kubernetes provider. */
 const PROVIDER = /^pulumi-kubernetes\//;
 
 export async function startFaultProxy({ upstream, client = {}, server }: ProxyOptions): Promise<FaultProxy> {
@@ -78,7 +85,10 @@ export async function startFaultProxy({ upstream, client = {}, server }: ProxyOp
   let outageEnds = 0;
   const upgraded = new Set<Duplex>();
 
-  /** The fault of this request, if it is its turn. Reads without a stream are retried: a fault in one proves little. */
+  /**
+   * Returns the fault for this request, if any. Plain reads are left out, because the client simply retries
+   * them.
+   */
   const faultOf = (request: http.IncomingMessage): ArmedFault["what"] | undefined => {
     const resource = changesResource(request);
     if (resource) told?.(labelOf(request));
@@ -95,7 +105,8 @@ export async function startFaultProxy({ upstream, client = {}, server }: ProxyOp
     if (counted < at || counted >= at + (isOutage(armed.what) ? 1 : times)) return undefined;
     if (isOutage(armed.what)) outageEnds = Date.now() + times * 1000;
     if (armed.what === "away") closeAll();
-    // Held after its effect, it counts from there on: the run is killed then.
+    // The fault held-after counts as hit only once the API server has answered, because the run is then
+    // killed.
     if (armed.what !== "held-after") hits.push(labelOf(request));
     return armed.what;
   };
@@ -103,7 +114,7 @@ export async function startFaultProxy({ upstream, client = {}, server }: ProxyOp
     listener.closeAllConnections();
     for (const socket of upgraded) socket.destroy();
   };
-  /** For whoever still waits then. */
+  /** Continues a request after the outage, unless its client has given up. */
   const afterOutage = (socket: Duplex, goOn: () => void): void => {
     const timer = setTimeout(goOn, outageEnds - Date.now());
     socket.once("close", () => clearTimeout(timer));
@@ -194,7 +205,7 @@ function changesResource({ method = "", url = "", headers }: http.IncomingMessag
   return changes && PROVIDER.test(headers["user-agent"] ?? "");
 }
 
-/** As the API server words it, with the wait that a client should take for 429. */
+/** Answers with a Status object as the API server does, and with Retry-After for 429. */
 function answer(request: http.IncomingMessage, response: http.ServerResponse, code: number): void {
   request.resume();
   const reason = code === 409 ? "Conflict" : code === 429 ? "TooManyRequests" : "InternalError";

@@ -4,12 +4,12 @@ import { run } from "../../../rehearsal/cluster/run";
 import { FILLER } from "../../../rehearsal/cluster/healMachine";
 import { fillFileSystem } from "./volumes";
 
-/** Runs programs; a test brings its own, which mounts nothing. */
+/** Runs a program. A test can replace it with one that mounts nothing. */
 type Runner = (argv: readonly string[]) => Promise<unknown>;
 
 const SIZE = "64m";
 
-/** A folder on this machine that a run writes to comes to lie on a disk of its own, with all that is in it and no byte left. */
+/** Mounts a full file system over a folder, with a copy of the folder's content. */
 export async function fillDiskOf(
   folder: string,
   program: Runner = run,
@@ -23,7 +23,7 @@ export async function fillDiskOf(
   await program(["mount", "--bind", disk, folder]);
 }
 
-/** There is room again: what the run could still write stays. */
+/** Removes the full file system, and keeps what the run was able to write to it. */
 export async function freeDiskOf(folder: string, program: Runner = run): Promise<void> {
   const disk = diskOf(folder);
   await program(["umount", folder]);

@@ -7,7 +7,9 @@ import { startKeyServer } from "./keyServer";
 import { suspendAgain } from "./resumed";
 import { endRelays } from "./latency";
 
-/** Everything that a fault broke, also one of a campaign that was killed. It is found where it is, and noted nowhere. */
+/**
+ * Repairs everything that a fault can break. It needs no record, so it also works after a killed campaign.
+ */
 export async function healInjected(kube: KubeClient): Promise<void> {
   await healMachine();
   endRelays();

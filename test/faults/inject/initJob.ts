@@ -6,15 +6,20 @@ import { CLIENT_LABEL } from "../../../rehearsal/objects/clientObjects";
 import { KEY_SECRET, openBaoImage } from "../../../rehearsal/objects/names";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
 
-/** A Job as platforms have it (devantler-tech/platform#1982): it initialises an empty server, and writes the keys over the stored ones. */
+/**
+ * A Job like that of devantler-tech/platform#1982: it initialises an empty server, and overwrites the stored
+ * keys.
+ */
 export const INIT_JOB = "vault-init";
 const ENDED_SECONDS = 60;
 
-/** How its try ended, in the words that it logs. */
+/** The results that the Job can log. */
 const INIT_JOB_WORDS = ["initialised", "found-initialised", "refused"] as const;
 export type InitJobWord = (typeof INIT_JOB_WORDS)[number];
 
-/** `bao` sends the patch of the Secret too: the image has no other client of the Kubernetes API. */
+/**
+ * The script also uses `bao` to patch the Secret, because the image has no other HTTP client for Kubernetes.
+ */
 const SCRIPT = `set -eu
 umask 077
 cd /work
@@ -30,7 +35,9 @@ printf '{"data":{"unseal-key":"%s","root-token":"%s"}}' "$(encoded unseal_keys_b
 finish initialised
 `;
 
-/** Each object with its collection, in the order in which they are made. */
+/**
+ * Returns the Job and the objects that it needs, each with its collection's path, in the order of creation.
+ */
 function objects(): readonly (readonly [collection: string, object: KubeObject])[] {
   const metadata = { name: INIT_JOB };
   const within = (group: string, plural: string) => `${group}/namespaces/${SOURCE_NAMESPACE}/${plural}`;
@@ -110,7 +117,9 @@ export async function startInitJob(kube: KubeClient): Promise<void> {
   for (const [collection, object] of objects()) await kube.create(collection, object);
 }
 
-/** Waits for the end of its try. @throws Error when it has not tried: the case would prove nothing */
+/**
+ * Waits for the Job's result. @throws Error if the Job failed before it could try, which would prove nothing
+ */
 export async function initJobSaid(kube: KubeClient): Promise<InitJobWord> {
   const which = { labelSelector: `job-name=${INIT_JOB}` };
   const pod = await kube.waitFor<V1Pod & KubeObject>(podsPath(SOURCE_NAMESPACE), which, hasEnded, {
@@ -127,7 +136,7 @@ function hasEnded(pod: V1Pod | undefined): boolean {
   return ["Succeeded", "Failed"].includes(pod?.status?.phase ?? "");
 }
 
-/** Removes it with all that was made for it, also that of a campaign that was killed. */
+/** Removes the Job and its objects, including those that a killed campaign has left. */
 export async function removeInitJob(kube: KubeClient): Promise<void> {
   for (const [collection] of [...objects()].reverse())
     await kube

@@ -10,7 +10,7 @@ const { namespace, release } = KEY_SERVER;
 const POD = `${release}-0`;
 const SECONDS = 120;
 
-/** Stops what a transit seal asks for its key, and waits until it is gone. */
+/** Stops the server that has the transit seal's key, and waits until its pod is gone. */
 export async function stopKeyServer(kube: KubeClient): Promise<void> {
   await scale(kube, namespace, release, 0);
   await kube.waitFor<Pod>(podsPath(namespace), POD, (pod) => pod === undefined, {
@@ -19,7 +19,7 @@ export async function stopKeyServer(kube: KubeClient): Promise<void> {
   });
 }
 
-/** Starts it again where it was stopped, and waits until it has unsealed itself. */
+/** Starts the key server again if it was stopped, and waits until it has unsealed itself. */
 export async function startKeyServer(kube: KubeClient): Promise<void> {
   const sets = `/apis/apps/v1/namespaces/${namespace}/statefulsets`;
   const set = await kube.find<V1StatefulSet & KubeObject>(`${sets}/${release}`);

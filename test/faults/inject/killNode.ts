@@ -6,13 +6,13 @@ import { waitFor } from "../../../rehearsal/cluster/waitFor";
 
 const SECONDS = 20;
 
-/** Where a process is: its cgroups, and the inode of its network. */
+/** A process's cgroups, and the inode of its network namespace. */
 export interface ProcessPlace {
   readonly cgroup: string;
   readonly network: number;
 }
 
-/** The deeds and looks; a test brings its own. */
+/** The operations on processes. A test can replace them. */
 export interface NodeDeeds {
   /** Live processes of the throw-away cluster. */
   pids(): readonly number[];
@@ -29,8 +29,9 @@ const REAL: NodeDeeds = {
 };
 
 /**
- * Ends one node of the throw-away cluster as a power cut does: its containers, and its own programs, which share its
- * network. `cluster -- up` starts it again. @throws Error when one of them does not end
+ * Simulates a power failure of one node of the throw-away cluster. It kills the node's containers, and the
+ * programs in its network namespace. `cluster -- up` starts the node again.
+ * @throws Error if a process does not end
  */
 export async function killNode(node: NodeLayout, deeds: NodeDeeds = REAL): Promise<void> {
   const network = deeds.networkOf(node);
@@ -51,7 +52,7 @@ function placeOf(pid: number): ProcessPlace {
     const network = /\[(\d+)\]/.exec(readlinkSync(`/proc/${pid}/ns/net`))?.[1];
     return { cgroup: readFileSync(`/proc/${pid}/cgroup`, "utf8"), network: Number(network) };
   } catch {
-    // Ended meanwhile.
+    // The process has ended in the meantime.
     return { cgroup: "", network: 0 };
   }
 }

@@ -13,7 +13,10 @@ const RAFT_PORT = 8201;
 
 const relays = new Set<ChildProcess>();
 
-/** Raft's bytes from other nodes reach the pods of this one late: the kernel's netem may be missing. */
+/**
+ * Delays the Raft traffic from other nodes to this node's pods. It uses a relay, because the kernel may lack
+ * netem.
+ */
 export async function slowNode({ netns }: NodeLayout): Promise<void> {
   const relay = spawn(
     "nsenter",
@@ -30,7 +33,7 @@ export async function slowNode({ netns }: NodeLayout): Promise<void> {
   await nftInNode(netns, replacedTable([chain]));
 }
 
-/** Those of a campaign that was killed have ended with it. */
+/** Ends this process's relays. Those of a killed campaign have ended with it. */
 export function endRelays(): void {
   for (const relay of relays) relay.stdin?.end();
   relays.clear();

@@ -3,15 +3,18 @@ import { PAUSED_ANNOTATION } from "../../../components/release/release";
 import { HELM_RELEASE } from "../../../rehearsal/source/sourceServer";
 import type { HelmRelease } from "../../../components/release/flux/helmRelease";
 
-/** As somebody does who finds it suspended and knows of no migration: Flux then applies the old values (incident I1). */
+/**
+ * Resumes the HelmRelease, as a colleague who knows of no migration might. Flux then applies the old values
+ * (I1).
+ */
 export async function resumeRelease(kube: KubeClient): Promise<void> {
   await kube.mergePatch(HELM_RELEASE, { spec: { suspend: false } });
 }
 
-/** Suspends it again where this program's pause still stands: a move that has ended has resumed it itself. */
+/** Suspends the HelmRelease again, but only if the migration has not yet ended its pause. */
 export async function suspendAgain(kube: KubeClient): Promise<void> {
   const release = await kube.find<HelmRelease>(HELM_RELEASE).catch((error: unknown) => {
-    // Before the first source there is no such kind.
+    // The HelmRelease CRD does not exist before the first source is installed.
     if (error instanceof KubeError && error.status === 404) return undefined;
     throw error;
   });

@@ -1,5 +1,6 @@
-// Runs in a node's network: hands on each connection that was redirected to it, every byte late, to where it was meant to go.
-// It ends with whoever started it. Arguments: the port to listen on, the port that was meant, milliseconds, conntrack.
+// Runs in a node's network namespace, and forwards each redirected connection to its original destination
+// with a delay. It ends with its parent. Its arguments are the port to listen on, the original port, the
+// delay in milliseconds, and the path of conntrack.
 import { execFile } from "node:child_process";
 import { connect, createServer } from "node:net";
 

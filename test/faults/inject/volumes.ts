@@ -4,12 +4,12 @@ import { AUDIT_LOG, KEPT_LOG, KEEP, FILLER } from "../../../rehearsal/cluster/he
 
 const TMPFS = 0x01021994;
 const MIB = 1024 * 1024;
-/** A file system that is larger is not one that the rehearsal made to be filled. */
+/** A larger file system is not one of those that the rehearsal made to be filled. */
 const MOST_BYTES = 1024 * MIB;
 
 /**
- * A folder takes the place of the audit log, so that no server can open it anew; one that has it open writes on. The
- * mode would not do: the kubelet puts it right at the next mount.
+ * Replaces the audit log with a folder, so that no server can open it. A server that already has it open
+ * keeps writing. Changing the file's mode would not work, because the kubelet resets it at the next mount.
  */
 export function breakAuditPath(volume: string): void {
   const [log, kept] = [join(volume, AUDIT_LOG), join(volume, KEPT_LOG)];
@@ -20,14 +20,15 @@ export function breakAuditPath(volume: string): void {
 }
 
 /**
- * Fills a data volume to its last byte. @returns the bytes written
- * @throws Error when it is no small file system of its own: the machine's disk is never filled
+ * Fills a data volume completely. @returns the bytes written
+ * @throws Error if the volume is not a small file system of its own, so that the machine's disk is never
+ * filled
  */
 export function fillVolume(volume: string, statfs: typeof statfsSync = statfsSync): number {
   return fillFrom(join(volume, KEEP), volume, statfs);
 }
 
-/** The same with one of which nothing is compared, such as an audit volume. */
+/** Like `fillVolume`, for a volume whose content is not compared afterwards, such as an audit volume. */
 export function fillFileSystem(volume: string, statfs: typeof statfsSync = statfsSync): number {
   return fillFrom(volume, volume, statfs);
 }
@@ -51,7 +52,7 @@ function fillFrom(folder: string, volume: string, statfs: typeof statfsSync): nu
   return written;
 }
 
-/** Never more than `most`: a wrong look at the file system must not fill the machine. */
+/** Writes at most `most` bytes, so that a mistake about the file system cannot fill the machine's disk. */
 function writeUntilFull(file: number, block: Buffer, most: number): number {
   let written = 0;
   while (written + block.length <= most) {
