@@ -17,8 +17,9 @@ async function setUp(): Promise<void> {
 }
 
 /**
- * Runs two parts at a time. The first lane has the cluster, and the second the parts that need none. A lane that has
- * ended its own parts helps the other. For that, the second needs `hasSecondCluster`, and builds a cluster for each row.
+ * Runs two parts at a time, in two lanes. The first lane has the cluster, and the second runs the parts that
+ * need none. A lane that has finished its own parts takes over parts of the other. The second lane does that
+ * only with `hasSecondCluster`, and then builds a cluster for each scenario.
  */
 async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boolean): Promise<void> {
   const [beside, waiting] = [WITHOUT_CLUSTER.filter(isWanted), ON_A_CLUSTER.filter(isWanted)];
@@ -44,7 +45,7 @@ async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boo
       await runPart({ ...part, command: ["test/e2e/secondCluster.sh", ...part.command] }, false);
   };
   await Promise.all([firstLane(), secondLane()]);
-  // The cluster's removal is a test, too: it throws by name at anything that it leaves.
+  // Removing the cluster is a test, too: it throws an error that names anything that is left behind.
   if (needsCluster && process.env["KEEP_CLUSTER"] !== "1")
     await runHere("the cluster's removal", () => down(console.log), REMOVAL_MS);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { clusterRefusal } from "./clusterNeeds";
 
-describe("the check before the tests that need the cluster", () => {
+describe("the check of the machine before the tests that need a cluster", () => {
   const refusal = (machine: object) =>
     clusterRefusal({ platform: "linux", isRoot: true, ...machine }, ["--only", "manual"]);
 
@@ -15,7 +15,7 @@ describe("the check before the tests that need the cluster", () => {
   });
 
   for (const machine of [{ platform: "darwin", isRoot: false }, { debian: "this system is not Debian" }])
-    it(`advises a virtual machine, and no option that npm test lacks, for ${JSON.stringify(machine)}`, () => {
+    it(`advises a virtual machine with Debian, and neither sudo nor another cluster, for ${JSON.stringify(machine)}`, () => {
       assert.match(refusal(machine)!, /virtual machine with Debian/);
       assert.doesNotMatch(refusal(machine)!, /sudo|kind|--context/);
     });

@@ -4,7 +4,7 @@ export interface Count {
   skipped: number;
 }
 
-/** Mocha's own summary where there is one; a run that died before it counts as one failure. */
+/** Reads the counts from mocha's summary. A run that died before its summary counts as one failure. */
 export function countOf(output: string, code: number): Count {
   const number = (word: string) => new RegExp(`^\\s*(\\d+) ${word}`, "m").exec(output)?.[1];
   const failed = Number(number("failing") ?? 0) || (code === 0 ? 0 : 1);
@@ -15,7 +15,7 @@ export function countOf(output: string, code: number): Count {
   };
 }
 
-/** Whether mocha came to its end. */
+/** Returns true if mocha has printed its summary. */
 export function hasSummary(output: string): boolean {
   return /^\s*\d+ passing/m.test(output);
 }
@@ -26,13 +26,16 @@ export function totalLine(counts: readonly Count[]): string {
   return `${sum("passed")} passed, ${sum("failed")} failed, ${sum("skipped")} skipped`;
 }
 
-/** What to show again at the end of all parts, where a log that was cut keeps it: mocha's failures, or the part's last lines. */
+/**
+ * Returns mocha's failures, or else the part's last lines. They are repeated at the end, where a truncated
+ * log keeps them.
+ */
 export function failuresOf(output: string): string {
   const summary = /^\s*\d+ failing/m.exec(output);
   return summary === null ? output.split("\n").slice(-20).join("\n") : output.slice(summary.index);
 }
 
-/** So many characters of a failure's message stand beside its title. */
+/** How many characters of a failure's message are shown beside its title. */
 const CAUSE_LENGTH = 500;
 
 /** One line for each of mocha's failures: its suites, its title and how its message begins. */

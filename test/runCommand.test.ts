@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { runCommand } from "./runCommand";
 
-describe("a command of npm test", () => {
-  it("is counted by its summary and its exit code", async () => {
+describe("a command that npm test runs", () => {
+  it("is counted by its mocha summary, plus one failure for a non-zero exit code", async () => {
     const script = "console.log('  3 passing'); process.exitCode = 1";
     const stop = new AbortController().signal;
     const { count } = await runCommand([process.execPath, "-e", script], { live: false, stop });
     assert.deepEqual(count, { passed: 3, failed: 1, skipped: 0 });
   });
 
-  it("is stopped together with its child, even if that ignores SIGTERM", async () => {
+  it("is stopped together with its child process, even if the child ignores SIGTERM", async () => {
     // The child holds a connection for as long as it lives.
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");

@@ -9,15 +9,15 @@ describe("the scopes of npm test", () => {
       .map(({ name }) => name);
   const optionsLeftOut = (scope: Scope) => leftOutLines(scope).join("\n").match(/--\w+/g);
 
-  it("need neither a tool nor the cluster without an option", () => assert.deepEqual(partsOf(""), ["unit"]));
+  it("include only the unit tests if no option is given", () => assert.deepEqual(partsOf(""), ["unit"]));
 
-  it("check the types, lint and format in CI", () =>
+  it("include the type check, lint and format with --long, which CI uses", () =>
     assert.deepEqual(partsOf("--long").slice(0, 4), ["unit", "typecheck", "lint", "format"]));
 
-  it("add one migration with --cluster", () =>
+  it("add the cluster tests and one migration with --cluster", () =>
     assert.deepEqual(partsOf("--cluster"), [...partsOf(""), "cluster", "flux-killed"]));
 
-  it("name the options that run what was left out", () => {
+  it("each name the wider options that would run the tests that were left out", () => {
     assert.deepEqual(optionsLeftOut(""), ["--cluster", "--long", "--all"]);
     assert.deepEqual(optionsLeftOut("--long"), ["--all"]);
     assert.equal(optionsLeftOut("--all"), null);

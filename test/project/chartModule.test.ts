@@ -11,7 +11,7 @@ describe("the files of components/ outside chart/", () => {
   const filesWith = (pattern: RegExp): string[] =>
     files.filter(([, text]) => pattern.test(text)).map(([file]) => file);
 
-  it("spell no value of the chart's modes, not even in a comment", () => {
+  it("never name the chart's values for standalone and HA mode, not even in a comment", () => {
     for (const form of [
       "// Returns server.ha.replicas.",
       'at(server, "standalone", "enabled")',
@@ -24,7 +24,7 @@ describe("the files of components/ outside chart/", () => {
     assert.deepEqual(filesWith(MODE_VALUE), []);
   });
 
-  it("take the path of every Helm value in a string from VALUES", () => {
+  it("never write the path of a Helm value into a string, but take it from VALUES", () => {
     assert.equal(mentionsInCode("example.ts", 'fail("Set server.image.tag.")').length, 1);
     const spelled = files.flatMap(([file, text]) => mentionsInCode(file, text));
     assert.deepEqual(

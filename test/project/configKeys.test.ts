@@ -26,13 +26,13 @@ function typeOf(value: unknown): string {
 describe("the config keys in Pulumi.yaml", () => {
   const keys = Object.keys(configSchema.shape).sort();
 
-  it("Pulumi.yaml declares each config key and no other, each with its type and a description", () => {
+  it("are exactly those of the schema, and each has a type and a description", () => {
     assert.deepEqual(Object.keys(declared).sort(), keys);
     for (const [key, { description }] of Object.entries(declared))
       assert.match(description, /^(string|integer|boolean|array|object)(, needed[^:]*)?: \S/, key);
   });
 
-  it("Pulumi.yaml's types and defaults are those of the schema", () => {
+  it("have the same types and defaults as the schema", () => {
     const filled = Object.fromEntries(
       Object.entries(declared).map(([key, { default: value }]) => [
         `${PROJECT}:${key}`,

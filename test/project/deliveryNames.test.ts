@@ -16,7 +16,7 @@ const COMPARISON = new RegExp(
     "usesDelivery\\(",
   ].join("|"),
 );
-/** The files that declare a line of the plan, a check or a reader to exist for one delivery. */
+/** The files that declare that a step, a check or a reader exists for only one delivery. */
 const DECLARATIONS = [
   "gate/checks/shared/withDelivery.ts",
   "gate/deliveries/argocd/argoChecks.ts",
@@ -24,7 +24,7 @@ const DECLARATIONS = [
   "run/plan.ts",
 ];
 
-describe("the folder of a delivery (docs/contributing.md)", () => {
+describe("the folder of each delivery in components/release (docs/contributing.md)", () => {
   it("is imported only in release/ and gate/", () => {
     const folder = new RegExp(`from "[^"]*/release/(?:${DELIVERIES.join("|")})/`);
     const importing = readdirSync(COMPONENTS, { recursive: true, encoding: "utf8" })
@@ -34,15 +34,15 @@ describe("the folder of a delivery (docs/contributing.md)", () => {
   });
 });
 
-describe("the name of the delivery (docs/contributing.md)", () => {
-  it("is compared only in release/ and config/, and where a check or a step declares its delivery", () => {
+describe("a comparison with the name of a delivery (docs/contributing.md)", () => {
+  it("occurs only in release/ and config/, and where a check or a step declares its delivery", () => {
     const comparing = readdirSync(COMPONENTS, { recursive: true, encoding: "utf8" })
       .filter((file) => file.endsWith(".ts") && !/^(release|config)\//.test(file))
       .filter((file) => COMPARISON.test(readFileSync(join(COMPONENTS, file), "utf8")));
     assert.deepEqual(comparing.sort(), DECLARATIONS);
   });
 
-  it("is recognised in each form of a comparison", () => {
+  it("is recognised by this test's pattern as an operator, a switch, an index or a call of includes", () => {
     const forms = [
       'config.delivery !== "helm"',
       '"flux" === ctx.input.delivery',

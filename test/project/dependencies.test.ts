@@ -55,7 +55,7 @@ describe("the dependencies in package.json", () => {
     );
   });
 
-  it("are only Pulumi's three packages for an installation, and the lock file has the same list", () => {
+  it("are only Pulumi's three packages, apart from those for development, and the lock file has the same list", () => {
     assert.deepEqual(Object.keys(dependencies), ["@pulumi/command", "@pulumi/kubernetes", "@pulumi/pulumi"]);
     const { packages } = JSON.parse(read("package-lock.json"));
     assert.deepEqual(packages[""].dependencies, dependencies, "run: npm run pins");
@@ -63,7 +63,7 @@ describe("the dependencies in package.json", () => {
 });
 
 describe("the dependencies in the tarball's package.json", () => {
-  it("pin the highest of several versions, keep an alias, and leave out what only a checkout needs", () => {
+  it("pin the highest of several locked versions, keep an alias, and leave out development packages", () => {
     const packages = {
       "": { version: "1.0.0" },
       "node_modules/a": { version: "9.0.0" },

@@ -30,12 +30,12 @@ describe("the examples", () => {
     );
   });
 
-  describe("platform", () => {
-    it("starts the program as a project of init does", () => {
+  describe("include the project platform, which", () => {
+    it("has the same program.cjs as a project that the command init creates", () => {
       assert.equal(read(PLATFORM, "program.cjs"), read(PROJECT_ROOT, "package/project/program.cjs"));
     });
 
-    it("names the sample repository's base, and the files of prod's overlay", () => {
+    it("names the files of the sample repository's base and of its overlay for prod", () => {
       const { helmRelease, variables, patch, replicaFloor, networkPolicy } = stackConfig(
         PLATFORM,
         "prod",
@@ -60,7 +60,7 @@ describe("the examples", () => {
     });
   });
 
-  describe("own-program", () => {
+  describe("include the project own-program, which", () => {
     it("depends on the versions that this project is tested with", () => {
       const { dependencies, devDependencies } = JSON.parse(read(OWN_PROGRAM, "package.json"));
       for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies }))

@@ -32,7 +32,7 @@ describe("the catalogue of hazards", () => {
       for (const sentence of sentences) assert.match(sentence, /^\S.{10,}\.$/, code);
   });
 
-  it("has each code that the program names, and no other", () => {
+  it("has exactly the codes that the program's source names", () => {
     const folder = join(PROJECT_ROOT, "components");
     const named = readdirSync(folder, { recursive: true, encoding: "utf8" })
       .filter((file) => /\.(?:ts|sh)$/.test(file))

@@ -13,7 +13,7 @@ const COMMANDS = {
 
 describe("--help", () => {
   for (const name of ["init", "status", "stage", "unseal", "restart", "repair", "snapshot", "report"])
-    it(`of npm run ${name} says how it is used, and is no error`, () => {
+    it(`of npm run ${name} prints the usage, and exits with 0`, () => {
       const words = [join(PROJECT_ROOT, "package/cli.cjs"), name, "--help"];
       const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
       assert.equal(status, 0, stderr);
@@ -21,7 +21,7 @@ describe("--help", () => {
     });
 
   for (const [name, script] of Object.entries(COMMANDS))
-    it(`of npm run ${name} says how it is used, and is no error`, () => {
+    it(`of npm run ${name} prints the usage, and exits with 0`, () => {
       const words = ["--require", "./test/support/loadTypeScript.cjs", script, "--help"];
       const { status, stdout, stderr } = spawnSync(process.execPath, words, {
         cwd: PROJECT_ROOT,

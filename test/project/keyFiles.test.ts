@@ -116,7 +116,7 @@ function canReachKeys({ names, texts }: Source): boolean {
   );
 }
 
-describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
+describe("the files that docs/threat-model.md lists as handling keys and tokens", () => {
   const withText = [
     ...listedUnder("Files that have the text of the unseal key"),
     ...listedUnder("Files that have only the text of a token"),
@@ -135,7 +135,7 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
       .map((file) => [shortName(file), parseSource(read(file))]);
   });
 
-  it("are exactly those that have a key's or token's text", () => {
+  it("match exactly the source files that have the text of a key or token", () => {
     assert.deepEqual(filesWhere(hasText), [...withText, "openbao/openBaoClient.ts"].sort());
     assert.ok(carriers.includes("openbao/openBaoClient.ts"));
   });
@@ -147,7 +147,7 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
     );
   });
 
-  it("give revealed text to other files only through the known functions", () => {
+  it("pass revealed secrets to other files only through the known functions", () => {
     const exported = sources.flatMap(([, { names, textExports }]) =>
       names.has("reveal") ? textExports : [],
     );
@@ -190,7 +190,7 @@ describe("the files that handle keys and tokens (docs/threat-model.md)", () => {
     assert.deepEqual(missing, []);
   });
 
-  it("would be told of a new file that gets a key, but not of a comment or a permission", () => {
+  it("are found by a search that notices new code which reads a key, but ignores comments and RBAC permissions", () => {
     const isFound = (text: string) => hasText(parseSource(text)) || canReachKeys(parseSource(text));
     for (const text of [
       'import { reveal as show } from "./concealed";',

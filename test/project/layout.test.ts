@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path/posix";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
-/** All that lies in each of the two trees. A line may import from the lines after it, and not from its own. */
+/** The layers of the two trees. An entry may import from the lines below it, but not from its own line. */
 const LAYERS = {
   components: [
     ["cli", "stages"],
@@ -42,14 +42,14 @@ const files = filesIn(".");
 const sources = new Set(files.filter((file) => /\.(ts|mjs|cjs)$/.test(file)));
 const imports = new Map([...sources].map((file) => [file, importsOf(file)]));
 
-/** By their paths from the project's root, without hidden files, built files and installed packages. */
+/** Returns paths from the project's root, without hidden files, built files and installed packages. */
 function filesIn(folder: string): string[] {
   return readdirSync(join(PROJECT_ROOT, folder), { withFileTypes: true })
     .filter(({ name }) => !name.startsWith(".") && name !== "node_modules" && name !== "dist")
     .flatMap((entry) => (entry.isDirectory() ? filesIn(join(folder, entry.name)) : join(folder, entry.name)));
 }
 
-/** Types count, too. */
+/** Returns the files that a file imports, including imports of types. */
 function importsOf(file: string): string[] {
   const found = read(file).matchAll(/(?:\bfrom|\bimport\(?|\brequire\() ?"(\.[^"]+)"/g);
   return [...found]
@@ -67,7 +67,7 @@ function isIn(path: string, file: string): boolean {
   return `${file}/`.startsWith(`${path}/`);
 }
 
-/** The first circle that a walk from `file` meets. */
+/** Returns the first import cycle that can be reached from `file`. */
 function circleFrom(
   file: string,
   chain: readonly string[],
@@ -88,12 +88,12 @@ for (const [tree, layers] of Object.entries(LAYERS)) {
     const partOf = (file: string) => file.split("/")[1]!;
     const levelOf = (file: string) => layers.findIndex((parts) => parts.includes(partOf(file)));
 
-    it("has the listed folders and files, and nothing beside them", () => {
+    it("has exactly the top-level folders and files that the list of layers names", () => {
       const code = readdirSync(join(PROJECT_ROOT, tree)).filter((name) => name !== "README.md");
       assert.deepEqual(code.sort(), layers.flat().sort());
     });
 
-    it("imports only what is there, and only down the list", () => {
+    it("imports only existing files, and only from lower layers", () => {
       const wrong = importsWhere((file, target) => {
         if (!isIn(tree, file)) return false;
         if (!sources.has(target)) return true;
@@ -107,7 +107,7 @@ for (const [tree, layers] of Object.entries(LAYERS)) {
 }
 
 describe("the layout of the project", () => {
-  it("has no circle of imports", () => {
+  it("has no import cycle", () => {
     const clean = new Set<string>();
     for (const file of sources) assert.equal(circleFrom(file, [], clean)?.join(" -> "), undefined);
   });
@@ -117,7 +117,7 @@ describe("the layout of the project", () => {
     assert.deepEqual(wrong, []);
   });
 
-  it("packs every file that a packed file imports", () => {
+  it("publishes every file that a published file imports", () => {
     const listed = ["package.json", ...(JSON.parse(read("package.json")) as { files: string[] }).files];
     const isPacked = (file: string) =>
       listed.some((path) => isIn(path, file)) && !listed.some((path) => isIn(path, `!${file}`));

@@ -6,7 +6,7 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { tempFolder } from "../support/tempFolder";
 
 describe("a clone with core.autocrlf=true", () => {
-  it("has LF in the shell scripts, the executable and the chart", () => {
+  it("has LF line endings in the shell scripts, the executable and the chart", () => {
     const folder = tempFolder("line-endings");
     const git = (...args: string[]): string => execFileSync("git", args, { cwd: folder, encoding: "utf8" });
     for (const path of [".gitattributes", "components/jobs", "package", "rehearsal/standins/chart"])

@@ -12,7 +12,7 @@ describe("the manual", () => {
     assert.deepEqual(deadLinks(PROJECT_ROOT), []);
   });
 
-  it("names files in its tour of the code only as links, so that the test above notices one that is gone", () => {
+  it("names files in components/README.md only as links, so that the link check notices a missing file", () => {
     const tour = readFileSync(join(PROJECT_ROOT, "components/README.md"), "utf8");
     const named = [...tour.matchAll(/`([\w/]+(?:\.\w+|\/))`(?:\]\(([^)#]+))?/g)];
     assert.ok(named.length >= 15);
@@ -29,12 +29,12 @@ describe("the manual", () => {
     });
 
   for (const page of PAGES) {
-    it(`has in ${page.name} what the code says`, async () => {
+    it(`has a generated page ${page.name} that is up to date with the code`, async () => {
       assert.equal(readFileSync(fileOf(page), "utf8"), await textOf(page), "run: npm run docs");
     });
   }
 
-  it("would be told of a missing page, and of a missing anchor", () => {
+  it("is checked by a link check that reports a missing page and a missing anchor", () => {
     const root = tempFolder("links");
     for (const folder of ["components", "docs", "examples", "package", "rehearsal"])
       mkdirSync(join(root, folder));

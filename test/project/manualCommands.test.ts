@@ -156,7 +156,7 @@ describe("the commands that the manual prints", () => {
 
   for (const page of pages) {
     const isForContributors = page === "docs/contributing.md";
-    it(`exist in ${isForContributors ? "a checkout" : "an installed project"} as ${page} prints them`, () => {
+    it(`in ${page} use only subcommands, options, config keys and files that exist in ${isForContributors ? "a checkout" : "an installed project"}`, () => {
       assert.deepEqual(findProblems(findCommands(read(page), isForContributors)), []);
     });
   }
@@ -180,7 +180,7 @@ describe("the commands that the manual prints", () => {
     ["kubectl apply -f docs/role.yaml", /installed project has no file/],
     [`kubectl apply -f ${INSTALLED}docs/roles.yaml`, /no file docs\/roles.yaml/],
   ] as const)
-    it(`would not pass with: ${command}`, () => {
+    it(`are checked by a test that rejects the invalid command: ${command}`, () => {
       for (const page of [`Run \`${command}\`.`, `\`\`\`sh\n${command}\n\`\`\``])
         assert.match(findProblems(findCommands(page)).join(), problem);
     });

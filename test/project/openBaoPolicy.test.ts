@@ -13,7 +13,7 @@ const RULES = new Map(
   ].map(([, path = "", list = ""]) => [path, list.split(", ").map((one) => one.slice(1, -1))] as const),
 );
 
-/** As OpenBao decides: the rule of that very path alone, else that with the longest start of it. */
+/** As in OpenBao, the rule for the exact path applies, or else the rule with the longest matching prefix. */
 function capabilitiesOn(path: string): readonly string[] {
   const starts = [...RULES.keys()].filter((one) => one.endsWith("*") && path.startsWith(one.slice(0, -1)));
   const [longest = ""] = starts.sort((a, b) => b.length - a.length);
@@ -22,13 +22,13 @@ function capabilitiesOn(path: string): readonly string[] {
 
 describe("the documented OpenBao policy (F27)", () => {
   for (const [path, wanted] of Object.entries(TOKEN_PATHS))
-    it(`gives what the gate asks for on ${path}`, () =>
+    it(`grants the capabilities that the gate requires on ${path}`, () =>
       assert.deepEqual(
         wanted.filter((one) => !capabilitiesOn(path).includes(one)),
         [],
       ));
 
-  it("lets nobody write secrets, policies or mounts", () => {
+  it("does not allow writing secrets, policies or mounts", () => {
     for (const path of ["secret/data/app", "team/secret/data/app", "sys/policies/acl/x", "sys/mounts/x"])
       assert.deepEqual(capabilitiesOn(path), ["read", "list", "sudo"]);
   });

@@ -22,11 +22,11 @@ describe("the packages that npm ci installs", () => {
     );
   });
 
-  it("name no registry", () => {
+  it("are not tied to a registry URL in the lock file", () => {
     assert.doesNotMatch(text, /"resolved":/);
   });
 
-  it("run no install script but these: look at what a new one does before it comes in here", () => {
+  it("have no install scripts, except for four packages that were reviewed", () => {
     assert.deepEqual(
       named((one) => one.hasInstallScript === true),
       ["@pulumi/command", "@pulumi/kubernetes", "esbuild", "protobufjs"].map(

@@ -64,11 +64,11 @@ function problemsOfSource(source: string): string[] {
 }
 
 describe("the commands that run bao in a server's pod", () => {
-  it("work with a private CA, and wait only for a limited time, in the manual", () => {
+  it("work with a private CA, and never wait without a limit, wherever the manual prints them", () => {
     assert.deepEqual(problemsIn(["README.md", ...filesIn("docs", /\.md$/)], problemsOfPage), []);
   });
 
-  it("get their TLS options from the config, in the program's messages", () => {
+  it("get their TLS options from the config, wherever the program's messages print them", () => {
     assert.deepEqual(problemsIn(filesIn("components", /\.ts$/), problemsOfSource), []);
   });
 
@@ -78,7 +78,7 @@ describe("the commands that run bao in a server's pod", () => {
     ["bao operator unseal -migrate", /names no pod/],
     ["until bao token lookup; do sleep 1; done", /no limit/],
   ] as const)
-    it(`would not pass in the manual with: ${script}`, () => {
+    it(`are checked by a test that rejects this script in the manual: ${script}`, () => {
       for (const page of [`Run \`${script}\`.`, `\`\`\`sh\n${script}\n\`\`\``])
         assert.match(problemsOfPage(page).join(), problem);
     });
@@ -88,5 +88,6 @@ describe("the commands that run bao in a server's pod", () => {
     'kubectl(["exec", pod, "--", "sh", "-c", "bao status"])',
     'baoCommand("operator", "unseal")',
   ])
-    it(`would not pass in a message with: ${source}`, () => assert.equal(problemsOfSource(source).length, 1));
+    it(`are checked by a test that rejects this code in a message: ${source}`, () =>
+      assert.equal(problemsOfSource(source).length, 1));
 });

@@ -25,7 +25,7 @@ const CONFIG = {
   subject: { kind: "User", name: "someone" },
 } as const;
 
-/** A cluster in which the gate looks at everything that it knows of. */
+/** Returns a cluster in which the gate reads every kind of object that it knows. */
 function fullFixture(): GateFixture {
   const fixture = standaloneFixture();
   fixture.patch(RELEASE, {
@@ -44,7 +44,7 @@ function fullFixture(): GateFixture {
   return fixture;
 }
 
-/** Rights that the gate's look uses, as "verb resource", each with the place. */
+/** Returns the permissions that the gate uses, as "verb resource", each with its scope. */
 async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
   const fixture = fullFixture();
   const used = new Map<string, { permission: string; place: Place }>();
@@ -60,7 +60,7 @@ async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
   return [...used.values()];
 }
 
-/** "verb resource" of each rule of one kind of Role, in OpenBao's namespace or in the cluster. */
+/** Returns the permissions, as "verb resource", of the Role in OpenBao's namespace or of the ClusterRole. */
 function granted(kind: "Role" | "ClusterRole", delivery: "flux" | "helm" = "flux"): Set<string> {
   const role = rolesFor({ ...CONFIG, delivery }).find(
     (one) => one.kind === kind && [undefined, "openbao"].includes(one.metadata.namespace),
@@ -74,14 +74,14 @@ function granted(kind: "Role" | "ClusterRole", delivery: "flux" | "helm" = "flux
 }
 
 describe("the Roles in docs/ (F59)", () => {
-  it("is what the records say", () => {
+  it("are up to date with the permissions that the code declares", () => {
     for (const { file, delivery } of ROLE_DOCS) {
       const text = readFileSync(file, "utf8");
       assert.equal(text, roleDoc(delivery), "run: node --import tsx docs/generate/roleDoc.ts");
     }
   });
 
-  it("holds all that the gate reads, but for what is spared: each verb that is removed is missed", async () => {
+  it("grant every permission that the gate uses, except the optional cluster-wide reads", async () => {
     const used = await usedByGate();
     const spared = new Set(SPARED_READS.map(permissionName));
     const namespace = new Set([...granted("Role"), ...DRY_RUN_PERMISSIONS.map(permissionName)]);
@@ -97,7 +97,7 @@ describe("the Roles in docs/ (F59)", () => {
     );
   });
 
-  it("holds nothing for the gate that it does not read", async () => {
+  it("declare no read permission for the gate that it does not use", async () => {
     const used = await usedByGate();
     const at = (place: Place) =>
       new Set(used.filter((one) => one.place === place).map(({ permission }) => permission));
@@ -107,7 +107,7 @@ describe("the Roles in docs/ (F59)", () => {
     assert.deepEqual(unused([...CLUSTER_READS, ...SPARED_READS], "cluster"), []);
   });
 
-  it("lets init find the server in the namespace that it is given", async () => {
+  it("let the command init find the server in a given namespace", async () => {
     const used: string[] = [];
     const kube = recordingPermissions(standaloneFixture().kube, {
       add: (permission: string) => used.push(permission),
@@ -117,7 +117,7 @@ describe("the Roles in docs/ (F59)", () => {
     for (const delivery of ["flux", "helm"] as const) assert.ok(granted("Role", delivery).has(used[0]!));
   });
 
-  it("reaches no container of a node, and no Secret outside OpenBao's namespace", () => {
+  it("have no wildcard, no exec, no node proxy, and no access to Secrets outside OpenBao's namespace", () => {
     const roles = rolesFor(CONFIG).filter(
       ({ kind, metadata }) => kind === "ClusterRole" || metadata.namespace !== "openbao",
     );
@@ -125,7 +125,7 @@ describe("the Roles in docs/ (F59)", () => {
     assert.doesNotMatch(JSON.stringify(rolesFor(CONFIG)), /nodes\/proxy|pods\/exec|\*/);
   });
 
-  it("keeps apart what one migration method alone needs: whoever takes another leaves it out", () => {
+  it("have the permissions that only a reseed needs in a separate Role, which other methods leave out", () => {
     const names = (method?: "migrate" | "reseed") =>
       rolesFor({ ...CONFIG, ...(method && { method: MIGRATION_METHODS[method] }) })
         .filter(({ kind }) => kind === "Role")
@@ -142,7 +142,7 @@ describe("the Roles in docs/ (F59)", () => {
     assert.equal(granted("Role").has("patch secrets"), false);
   });
 
-  it("has Helm's rights in place of Flux's where Helm delivers", () => {
+  it("grant the permissions for a Helm upgrade instead of those for Flux, with delivery helm", () => {
     assert.equal(granted("Role").has("patch helmreleases.helm.toolkit.fluxcd.io"), true);
     const helm = granted("Role", "helm");
     assert.deepEqual(
@@ -151,7 +151,7 @@ describe("the Roles in docs/ (F59)", () => {
     );
     assert.equal(helm.has("patch statefulsets.apps"), true);
     for (const verb of ["get", "patch"]) assert.equal(helm.has(`${verb} ingresses.networking.k8s.io`), true);
-    // What the chart's own Role grants: RBAC lets nobody grant more than they hold.
+    // The chart's own Role grants these, and RBAC lets users grant only the permissions that they have.
     assert.equal(helm.has("update pods") && helm.has("patch pods"), true);
     assert.equal(
       granted("ClusterRole", "helm").has("patch clusterrolebindings.rbac.authorization.k8s.io"),
@@ -159,7 +159,7 @@ describe("the Roles in docs/ (F59)", () => {
     );
   });
 
-  it("gives each sample's namespace a Role of its own", () => {
+  it("include a Role and a RoleBinding for each namespace of a sample secret", () => {
     const roles = rolesFor({ ...CONFIG, sampleNamespaces: ["app"] }).filter(
       ({ metadata }) => metadata.namespace === "app",
     );

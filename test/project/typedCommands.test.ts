@@ -4,9 +4,9 @@ import { join } from "node:path";
 import ts from "typescript";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
-/** Strings that look like a command and are no advice to this user, by their file. */
+/** Strings that look like a command but are not advice to the user, by their file. */
 const NO_ADVICE: Readonly<Record<string, RegExp>> = {
-  // What is typed before a stack exists.
+  // These are typed before a stack exists.
   "cli/init/initCommand.ts": /pulumi stack init /,
   "cli/init/createStack.ts": /^pulumi stack init $/,
   // The name of a format that the key Secret or the key file may have.
@@ -20,7 +20,7 @@ const NO_ADVICE: Readonly<Record<string, RegExp>> = {
   // The names of writes, for injected faults.
   "release/helm/helmUpgrade.ts": /^helm upgrade $/,
   "steps/network/talosctl.ts": /^talosctl patch on node $/,
-  // Prometheus shows these to whoever is on call, long after the move.
+  // Prometheus shows these to whoever is on call, long after the migration.
   "stages/resources/alertRules.ts": /^bao operator raft/,
 };
 
@@ -34,7 +34,7 @@ const FORBIDDEN = [
   /\b(?:npm run|npx|argocd app|talosctl patch) /,
   // The end of a run says once how to continue.
   /\b[Rr]un (?:it |the stage )?again\b/,
-  // The manual is elsewhere in an installed package: docsPath knows where.
+  // The manual has another path in an installed package, which docsPath returns.
   /(?<![\w/])docs\/[\w-]+\.\w+/,
 ];
 
@@ -58,7 +58,7 @@ function offences(source: string): string[] {
 }
 
 describe("the program's messages", () => {
-  it("contain no command to type, no advice to run again, and no fixed path of the manual", () => {
+  it("contain no hard-coded command to type, no advice to run again, and no fixed path of the manual", () => {
     const folder = join(PROJECT_ROOT, "components");
     const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter(
       (file) => file.endsWith(".ts") && file !== "config/commands.ts",
@@ -72,7 +72,7 @@ describe("the program's messages", () => {
     assert.deepEqual(found, []);
   });
 
-  it("are searched in strings and templates, and not in comments", () => {
+  it("are searched for hard-coded commands in strings and templates, but not in comments", () => {
     const source =
       '// kubectl get pods\nlog("Fix it, then run `pulumi up` again", `In ${a}: kubectl -n ${b} get pods`);';
     assert.deepEqual(offences(source), ["Fix it, then run `pulumi up` again", ": kubectl -n "]);

@@ -25,7 +25,7 @@ describe("advice that changes Helm values", () => {
   const describeAll = (some: readonly Mention[]): string[] =>
     some.map(({ file, value, sentence }) => `${value} in ${file}: ${sentence}`);
 
-  it("names only values that have an entry in CHANGES", () => {
+  it("names only values that the contract test renders, because they have an entry in CHANGES", () => {
     assert.ok(mentions.some(({ file }) => file.endsWith("seLinuxChecks.ts")));
     const isRendered = ({ value }: Mention): boolean =>
       Object.keys(CHANGES).some((name) => `${name}.`.startsWith(`${value}.`));
@@ -37,7 +37,7 @@ describe("advice that changes Helm values", () => {
     assert.deepEqual(describeAll(unsafe), []);
   });
 
-  it("prints values only in places that have an entry in PRINTED", () => {
+  it("prints values only in places that the contract test renders, because they have an entry in PRINTED", () => {
     // Neither the spec of an object nor a list can be Helm values.
     const prints =
       /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[)/g;

@@ -15,7 +15,7 @@ describe("the version in package.json", () => {
     assert.deepEqual([run.status, run.stdout], [0, `${version}\n`], run.stderr);
   });
 
-  it("is the newest release in the changelog, where each release has a number of its own", () => {
+  it("is the newest release in the changelog, which lists no version twice", () => {
     const releases = read("CHANGELOG.md").match(/(?<=^## )\d\S*/gm) ?? [];
     assert.equal(releases[0], version);
     assert.deepEqual(releases, [...new Set(releases)]);

@@ -27,8 +27,8 @@ export type Point = keyof typeof POINTS;
 export const CONTENT = { keys: 10, seed: "upgrade", namespaces: 2 };
 
 /**
- * Returns true for a finished step that may run again, because it only looks: at the network, at the checkout, or,
- * while the server is stopped, at whether the copy on its volume is still current.
+ * Returns true for a finished step that may run again, because it only checks something: the network, the
+ * checkout, or, while the server is stopped, whether the copy on its volume is still current.
  */
 export function looksAgain(step: string, point: Point): boolean {
   return step === "network-probe" || step === "land-git" || (step === "carry" && point === "copied");

@@ -18,7 +18,7 @@ import { PLACE } from "../support/printed";
 import { tempFolder } from "../support/tempFolder";
 import { RUN_FOLDER, type RecordedPoint } from "./record";
 
-/** The user goes on after the Lease of a killed run has expired. */
+/** The user continues after the Lease of a killed run has expired. */
 const LATER_MS = 600_000;
 
 export function keyOf({ objects }: RecordedPoint, name: "unseal-key" | "root-token"): string {

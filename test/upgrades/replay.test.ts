@@ -98,7 +98,7 @@ async function stepsWithWork(
 }
 
 for (const commit of recordedCommits())
-  describe(`today's program, after release ${commit}`, () => {
+  describe(`today's program, with a migration that release ${commit} began,`, () => {
     for (const record of readRecord(commit))
       it(`continues from the point "${record.point}", and neither repeats a step nor replaces a pod`, async () => {
         const { point } = record;
