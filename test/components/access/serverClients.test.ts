@@ -10,10 +10,10 @@ import { TestCertificates } from "../../support/fixtures/testCertificates";
 const SERVER = { namespace: "openbao", release: "openbao" };
 const [OURS, OUR_JOB] = [ownedBy("StatefulSet", "openbao"), ownedBy("Job", "trial", "started")];
 
-describe("the client that sends a key", () => {
+describe("the OpenBao client that sends unseal keys", () => {
   restoreConnections();
 
-  /** Returns the bytes that the pod has received. */
+  /** Tries to unseal the pod, and returns the bytes that the pod has received. */
   async function sendKey(pod: string, metadata: object, ca?: string): Promise<string> {
     const { kube, bao } = standaloneFixture();
     kube
@@ -29,20 +29,20 @@ describe("the client that sends a key", () => {
     return received[pod] ?? "";
   }
 
-  it("reaches a server by its pod's name, and no Service (F50)", async () =>
+  it("sends the key directly to a server's pod, and not through a Service (F50)", async () =>
     assert.ok((await sendKey("openbao-1", OURS)).includes(UNSEAL_KEY)));
 
   for (const [what, pod, metadata] of [
     ["a copy of a server's pod", "debug-copy", {}],
-    ["a copy that has kept its owner", "debug-copy", OURS],
-    ["a pod that has only a server's name", "openbao-1", {}],
+    ["a copy of a server's pod that still names the StatefulSet as its owner", "debug-copy", OURS],
+    ["a pod that has a server's name, but no owner", "openbao-1", {}],
     ["a pod of another StatefulSet", "openbao-1", ownedBy("StatefulSet", "other")],
-    ["a pod of a ReplicaSet with the same name", "openbao-1", ownedBy("ReplicaSet", "openbao")],
+    ["a pod of a ReplicaSet that has the StatefulSet's name", "openbao-1", ownedBy("ReplicaSet", "openbao")],
     ["the test server of another run", "trial-x7k2p", ownedBy("Job", "trial", "earlier")],
   ] as const)
     it(`sends nothing to ${what}`, async () => assert.equal(await sendKey(pod, metadata), ""));
 
-  it("leaves out TLS only for a test server of this run (F61)", async () => {
+  it("sends the key without TLS only to a test server that this run has started, if TLS is configured (F61)", async () => {
     const { ca } = new TestCertificates();
     assert.ok((await sendKey("trial-x7k2p", OUR_JOB, ca)).includes(UNSEAL_KEY));
     const handshake = await sendKey("openbao-0", OURS, ca);
@@ -50,7 +50,7 @@ describe("the client that sends a key", () => {
     assert.equal(await sendKey("debug-copy", {}, ca), "");
   });
 
-  it("is not the client of the status, even if a cast silences the compiler", async () => {
+  it("cannot be replaced by the status client, which sends no key even if a cast silences the compiler", async () => {
     const { kube, bao } = standaloneFixture();
     const received = await serveCluster(kube, bao);
     kube.patch(`${NS}/pods/openbao-0`, { metadata: { ownerReferences: null } });

@@ -27,9 +27,9 @@ const WRITES: Record<string, (ctx: AnyContext) => Promise<unknown>> = {
     streaming(ctx.bao("openbao-0")).stream("POST", "/", { token: "", timeoutMs: 1 }),
 };
 
-describe("the clients of a step or command", () => {
+describe("the Kubernetes and OpenBao clients of a step or command", () => {
   for (const [name, write] of Object.entries(WRITES))
-    it(`send no ${name} once another run has the Lease (F9)`, async () => {
+    it(`refuse a write (${name}) once another run holds the Lease (F9)`, async () => {
       const { kube, context } = pausedOnRaft("any");
       const target = await proveTarget(kube.put("/api/v1/namespaces/openbao", {}), context.input);
       await withContexts(target, context.input, "me", context.place, async (contextOf) => {
@@ -39,7 +39,7 @@ describe("the clients of a step or command", () => {
       });
     });
 
-  it("only clean up once somebody has ended the pause (F53)", async () => {
+  it("refuse all writes except clean-ups once somebody has resumed the paused HelmRelease (F53)", async () => {
     const fixture = await pausedOnRaft("any").done("pause");
     await whilePaused(underLease(fixture.context), async (ctx) => {
       fixture.release(RAFT_VALUES);
@@ -49,7 +49,7 @@ describe("the clients of a step or command", () => {
     assert.equal(fixture.kube.writesTo(POD).length, 1);
   });
 
-  it("read only the Lease before a key share, and also the pause before any other write", async () => {
+  it("check only the Lease before they send a key share, but both the Lease and the pause before other writes", async () => {
     const { context } = pausedOnRaft("any").onRaft({ sealed: true });
     const checks: string[] = [];
     const noting = (what: string) => ({ ...context.lease, assertHeld: async () => void checks.push(what) });
@@ -60,21 +60,21 @@ describe("the clients of a step or command", () => {
     assert.deepEqual(checks, ["Lease", "both"]);
   });
 
-  it("clean up even if the Lease cannot be read", async () => {
+  it("still delete an object during clean-up if the Lease cannot be read", async () => {
     const { context, kube } = pausedOnRaft("any");
     context.lease.assertHeld = () => Promise.reject(new KubeError("no answer", 0, "NoAnswer"));
     await evenIfResumed(underLease(context)).remove(POD);
     assert.equal(kube.peek(POD), undefined);
   });
 
-  it("suspend the HelmRelease that this run has resumed, even without the Lease", async () => {
+  it("suspend the HelmRelease again after this run has resumed it, even if the Lease was lost meanwhile", async () => {
     const { context, kube } = pausedOnRaft("any");
     kube.onWrite(() => (context.lease.assertHeld = () => Promise.reject(new LeaseHeld())));
     await applyOnce(underLease(context), async () => undefined);
     assert.equal(kube.peek<{ spec: { suspend: boolean } }>(RELEASE)?.spec.suspend, true);
   });
 
-  it("record a new store even if the Lease is lost while it is initialised (F15)", async () => {
+  it("record that a new store was initialised, even if the Lease is lost during the initialisation (F15)", async () => {
     const { context } = pausedOnRaft("init").onRaft({ initialized: false });
     const bao = intercepted(context, ({ path }) => {
       if (path !== "/v1/sys/init") return undefined;
