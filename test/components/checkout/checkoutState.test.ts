@@ -7,7 +7,7 @@ import { LandingCheckout } from "../../support/fixtures/landingCheckout";
 import { rejection } from "../../support/refuses";
 import { printed } from "../../support/printed";
 
-describe("landing refuses a checkout in which a commit could surprise, and leaves it as it is (hazard F69)", () => {
+describe("stage land refuses an unsafe Git checkout and leaves it unchanged (F69)", () => {
   let made: LandingCheckout;
   let dir: string;
   let checkout: string;
@@ -25,8 +25,11 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
   const read = (file: string) => made.read(file);
 
   const cases: Record<string, [prepare: () => void, words: RegExp]> = {
-    "a detached HEAD": [() => git("switch", "--quiet", "--detach"), /a detached HEAD.*Switch to a branch/],
-    "an unfinished merge": [
+    "if HEAD is detached": [
+      () => git("switch", "--quiet", "--detach"),
+      /a detached HEAD.*Switch to a branch/,
+    ],
+    "if a merge is unfinished": [
       () => {
         git("switch", "--quiet", "--create", "other");
         writeFileSync(release(), read(HELM_RELEASE_FILE).replace("openbao", "other"));
@@ -38,19 +41,19 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
       },
       /an unfinished merge.*Finish or abort the merge[^]*\n {2}git -C \S+ status/,
     ],
-    "an unfinished rebase": [
+    "if a rebase is unfinished": [
       () => mkdirSync(join(checkout, ".git/rebase-merge")),
       /an unfinished rebase.*Finish or abort the rebase[^]*\n {2}git -C \S+ status/,
     ],
-    "a lock of another git": [
+    "if another git process has locked the index": [
       () => writeFileSync(join(checkout, ".git/index.lock"), ""),
       /index\.lock.*remove the lock/,
     ],
-    "the branch in another working tree": [
+    "if the migration's branch is checked out in another working tree": [
       () => git("worktree", "add", "--quiet", "-b", "openbao-raft", join(dir, "tree")),
       /openbao-raft is checked out in another working tree \(.*tree\)[^]*\n {2}git -C \S+ worktree remove/,
     ],
-    "a branch behind its upstream": [
+    "if the migration's branch is behind its upstream": [
       () => {
         git("init", "--quiet", "--bare", join(dir, "origin.git"));
         git("remote", "add", "origin", join(dir, "origin.git"));
@@ -62,7 +65,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
       },
       /openbao-raft is behind its upstream \(origin\/openbao-raft \[behind 1\]\)[^]* pull --rebase/,
     ],
-    "a main that has moved on, where the branch is to begin": [
+    "if main, from which the migration's branch would start, is behind its upstream": [
       () => {
         git("init", "--quiet", "--bare", join(dir, "origin.git"));
         git("remote", "add", "origin", join(dir, "origin.git"));
@@ -85,7 +88,7 @@ describe("landing refuses a checkout in which a commit could surprise, and leave
     });
   }
 
-  it("and names all that is wrong at once", async () => {
+  it("if it has several problems, and names all of them in one message", async () => {
     git("switch", "--quiet", "--detach");
     writeFileSync(join(checkout, ".git/index.lock"), "");
     await assert.rejects(land(plan), /index\.lock.*Also .*a detached HEAD/);

@@ -5,7 +5,7 @@ import { type LandPlan, land } from "../../../components/checkout/landing";
 import { pushBranch, gitErrorText } from "../../../components/checkout/git";
 import { LandingCheckout, putHook } from "../../support/fixtures/landingCheckout";
 
-describe("pushing the branch (hazard F69)", () => {
+describe("the push of the migration's branch (F69)", () => {
   let made: LandingCheckout;
   let dir: string;
   let checkout: string;
@@ -26,19 +26,19 @@ describe("pushing the branch (hazard F69)", () => {
     git("remote", "add", "origin", origin());
   });
 
-  it("is not done by landing", async () => {
+  it("does not happen when the branch is only committed", async () => {
     await land(plan);
     assert.equal(there(), "");
   });
 
-  it("puts the branch on origin, and does nothing the second time", async () => {
+  it("puts the branch on origin, and changes nothing when it is repeated", async () => {
     const { head } = await land(plan);
     await pushBranch(checkout, plan.branch, head);
     await pushBranch(checkout, plan.branch, head);
     assert.match(there(), new RegExp(`^${head} commit\trefs/heads/openbao-raft\n$`));
   });
 
-  it("never forces: what others have pushed there stays, and the refusal says so", async () => {
+  it("is never forced, so it fails and keeps the commits if somebody else has pushed to the branch", async () => {
     const { head } = await land(plan);
     const other = git("commit-tree", "-m", "theirs", "main^{tree}");
     git("push", "--quiet", "origin", `${other}:refs/heads/openbao-raft`);
@@ -49,7 +49,7 @@ describe("pushing the branch (hazard F69)", () => {
     assert.match(there(), new RegExp(other));
   });
 
-  it("asks origin what it has: a push that was taken and undone is none", async () => {
+  it("fails if origin accepts the push, but does not have the branch afterwards", async () => {
     const { head } = await land(plan);
     putHook(origin(), "post-receive", "git update-ref -d refs/heads/openbao-raft");
     await assert.rejects(pushBranch(checkout, plan.branch, head), {
@@ -58,7 +58,7 @@ describe("pushing the branch (hazard F69)", () => {
     });
   });
 
-  it("shows no password of the remote's address", () => {
+  it("removes the password in the remote's URL from Git's error message", () => {
     const said = gitErrorText({
       stderr: "fatal: unable to access 'https://ann:s3cret@git.invalid/x.git/': no",
     });

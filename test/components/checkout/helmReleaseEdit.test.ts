@@ -21,11 +21,11 @@ const serverOf = (text: string): Record<string, never> =>
   (parse(text) as { spec: { values: { server: Record<string, never> } } }).spec.values.server;
 
 describe("helmReleaseEdit", () => {
-  it("changes the owned lines only: comments, quotes, anchors, order and spacing stay", () => {
+  it("changes only the lines that the migration needs, and keeps comments, quotes, anchors, order and spacing", () => {
     assert.equal(helmReleaseEdit(HELM_RELEASE, OPTIONS), HELM_RELEASE_RAFT);
   });
 
-  it("changes nothing the second time, also where the Raft config was edited since", () => {
+  it("changes nothing in a file that is already on Raft, even if its Raft config has been edited since", () => {
     assert.equal(helmReleaseEdit(HELM_RELEASE_RAFT, OPTIONS), HELM_RELEASE_RAFT);
     const tuned = HELM_RELEASE_RAFT.replace(
       "setNodeId: true\n          config: |\n            ui = true",
@@ -35,7 +35,7 @@ describe("helmReleaseEdit", () => {
     assert.equal(helmReleaseEdit(tuned, OPTIONS), tuned);
   });
 
-  it("writes the values where the HelmRelease has none: it runs on the chart's, or takes them from elsewhere", () => {
+  it("adds the Raft values, with the running server's config, to a HelmRelease or values file that has no values", () => {
     const running = 'storage "raft" {}\n';
     const server =
       "    server:\n      standalone:\n        enabled: false\n      ha:\n        enabled: true\n        replicas: 3\n" +
@@ -53,7 +53,7 @@ describe("helmReleaseEdit", () => {
     }
   });
 
-  it("knows the release by its name after substitution, as Flux does", () => {
+  it("finds the HelmRelease by the name and namespace that it has after Flux's variable substitution", () => {
     const named = (name: string, namespace: string): string =>
       HELM_RELEASE.replace("name: openbao", `name: ${name}`).replace(
         "namespace: openbao",
@@ -66,7 +66,7 @@ describe("helmReleaseEdit", () => {
     assert.match(edit(source), /^ {2}namespace: \$\{space:=openbao\}\n[^]*storage "raft"/m);
     assert.throws(() => edit(source, { variables: { space: "vault" } }), refused);
     assert.throws(() => edit(source, { variables: { what: "shift" } }), refused);
-    // A default is not what counts where a Secret may hold the variable.
+    // The default is not used if a Secret may define the variable.
     const other = named("openbao", "${space:=vault}");
     assert.throws(() => edit(other), refused);
     assert.ok(edit(other, { secretVariables: true }));
@@ -74,19 +74,19 @@ describe("helmReleaseEdit", () => {
     assert.throws(() => edit(source.replace("  labels:\n", left)), refused);
   });
 
-  it("adds no standalone and no setNodeId to a file that says Raft by itself: the live values have none (F69)", () => {
+  it("adds neither standalone nor setNodeId to a file that already selects Raft, because the live values lack them (F69)", () => {
     const raft = `raft: {enabled: true, config: "${HCL.replace("file", "raft")}"}`;
     const text = release(`      ha:\n        enabled: true\n        replicas: 1\n        ${raft}\n`);
     const landed = text.replace("replicas: 1", "replicas: ${openbao_replicas:=1}");
     assert.equal(helmReleaseEdit(text, OPTIONS), landed);
   });
 
-  it("keeps CRLF line ends", () => {
+  it("keeps CRLF line endings", () => {
     const crlf = (text: string): string => text.replaceAll("\n", "\r\n");
     assert.equal(helmReleaseEdit(crlf(HELM_RELEASE), OPTIONS), crlf(HELM_RELEASE_RAFT));
   });
 
-  it("writes the number where no variables file is configured", () => {
+  it("writes the replica count as a plain number if no Flux variable is configured for it", () => {
     const { replicasVariable: _, ...options } = OPTIONS;
     const text = helmReleaseEdit(HELM_RELEASE, options);
     assert.equal(
@@ -98,7 +98,7 @@ describe("helmReleaseEdit", () => {
     );
   });
 
-  it("edits what is there of ha, and replaces an old Raft config whole", () => {
+  it("edits an existing ha section in place, and replaces the whole of an old Raft config", () => {
     const text = release(
       `      standalone: {enabled: true, config: "${HCL}"}\n` +
         `      ha: # off\n        enabled: false\n        replicas: "5" # five\n        raft:\n          config: |- # old\n            x = 1\n\n            y = 2\n\n          enabled: false\n`,
@@ -115,7 +115,7 @@ describe("helmReleaseEdit", () => {
   });
 
   for (const empty of ["ha:\n", "ha: {}\n", "ha: ~\n", "ha: # none yet\n"]) {
-    it(`fills ${JSON.stringify(empty)}`, () => {
+    it(`adds the Raft values to the empty section ${JSON.stringify(empty)}`, () => {
       const text = release(
         `      standalone:\n        config: "${HCL}"\n      ${empty}      logLevel: info\n`,
       );
@@ -125,19 +125,19 @@ describe("helmReleaseEdit", () => {
     });
   }
 
-  it("finishes a last line without a line break", () => {
+  it("appends the new values correctly to a file that does not end with a line break", () => {
     const text = release(`      standalone:\n        config: "${HCL}"`);
     assert.ok(helmReleaseEdit(text, OPTIONS).includes("standalone:\n        enabled: false\n      ha:\n"));
   });
 
-  it("renders, of a file that ends in the config without a line break, what the cutover put on the release (F69)", () => {
+  it("writes the same Raft config as the cutover if the file ends within the config, without a final line break (F69)", () => {
     const hcl = 'storage "file" { path = "/d" }\n          listener "tcp" { tls_disable = 1 }\n          ';
     const text = release(
       `      standalone:\n        config: |\n          ${hcl}service_registration "kubernetes" {}`,
     );
     const valuesOf = (source: string): unknown =>
       renderValues(source, { ...OPTIONS, helmRelease: OPTIONS.file }, {})["server"];
-    // Go gives the text no line break there, and so it is on the live release.
+    // Go's YAML parser adds no final line break in this case, so the live release has none either.
     const live = valuesOf(text) as { standalone: { config: string } };
     assert.ok(live.standalone.config.endsWith("{}"));
     const landed = valuesOf(helmReleaseEdit(text, OPTIONS)) as typeof live & {
@@ -147,7 +147,7 @@ describe("helmReleaseEdit", () => {
     assert.equal(landed.ha.raft.config, raftConfig(live.standalone.config, OPTIONS));
   });
 
-  it("writes a map config as a map beside another one, and else as text, by which the chart renders it", () => {
+  it("writes a config that is a map as a map only if ha.config is a map too, and otherwise as JSON text", () => {
     const map = '{ui: true, listener: {tcp: {tls_disable: 1}}, storage: {file: {path: "/d"}}}';
     const source = release(`      standalone:\n        config: ${map}\n`);
     const configIn = (text: string): unknown =>
@@ -159,13 +159,13 @@ describe("helmReleaseEdit", () => {
     assert.deepEqual(JSON.parse(String(configIn(source))), written);
   });
 
-  it("edits the release's own document among others", () => {
+  it("edits only the HelmRelease in a file with several YAML documents", () => {
     const other = "kind: Namespace\nmetadata:\n  name: openbao\n";
     const text = `${other}---\n${HELM_RELEASE.slice(4)}---\n${other}`;
     assert.equal(helmReleaseEdit(text, OPTIONS), `${other}---\n${HELM_RELEASE_RAFT.slice(4)}---\n${other}`);
   });
 
-  it("refuses to change a file with encrypted values: its authentication code would fit no more", () => {
+  it("refuses to change a file that SOPS has encrypted, but accepts such a file if it needs no change", () => {
     const sops = "sops:\n  mac: ENC[AES256_GCM,data:x]\n";
     assert.throws(
       () => helmReleaseEdit(`${HELM_RELEASE}${sops}`, OPTIONS),
@@ -177,50 +177,50 @@ describe("helmReleaseEdit", () => {
 
   const config = `config: "${HCL}"`;
   const refused: Record<string, [source: string, message: RegExp]> = {
-    "a file without the release": [
+    "a file that has only a HelmRelease with another name": [
       HELM_RELEASE.replace("name: openbao", "name: vault"),
       /the file has no HelmRelease openbao for namespace openbao\. It has: HelmRelease vault for/,
     ],
-    "another namespace": [
+    "a file whose HelmRelease is for another namespace": [
       HELM_RELEASE.replace("namespace: openbao", "namespace: x"),
       /the file has no HelmRelease openbao .* It has: HelmRelease openbao for namespace x\./,
     ],
-    "the release twice": [
+    "a file that has the HelmRelease twice": [
       `${HELM_RELEASE}---\n${HELM_RELEASE}`,
       /helm-release\.yaml:\d{2,}: the file has a HelmRelease openbao for namespace openbao 2 times/,
     ],
-    "values that are a list": [
+    "Helm values that are a list": [
       `${HEAD}spec:\n  values:\n    - a\n`,
       /helm-release\.yaml:7: Helm values are expected here/,
     ],
-    "no config": [
+    "values that lack the server's config": [
       release("      standalone:\n        enabled: true\n"),
       /helm-release\.yaml:1: the server's config is neither in this file nor/,
     ],
-    "an alias on the way": [
+    "a YAML alias on the path to a value that it must change": [
       release(`      dev: &x\n        ${config}\n      standalone: *x\n`),
       /helm-release\.yaml:10: this value is an alias \(\*x\)/,
     ],
-    "a shared anchor": [
+    "to change a value whose YAML anchor is used elsewhere": [
       release(`      standalone: &x\n        ${config}\n      dev: *x\n`),
       /yaml:9: another place reads this value by its anchor \(&x\)/,
     ],
-    "a merge key": [
+    "to change a map that has a YAML merge key": [
       release(`      <<: {a: 1}\n      standalone:\n        ${config}\n`),
       /yaml:8: this map includes another map through a merge key/,
     ],
-    "a list for a value": [
+    "a list where it expects a single value": [
       release(`      standalone:\n        ${config}\n        enabled: [1]\n`),
       /yaml:10: spec\.values\.server\.standalone\.enabled is a map or a list/,
     ],
-    "broken YAML": [`${HELM_RELEASE}  x: [`, /helm-release\.yaml:53: this is not valid YAML/],
-    "a key twice": [
+    "invalid YAML": [`${HELM_RELEASE}  x: [`, /helm-release\.yaml:53: this is not valid YAML/],
+    "a duplicate key": [
       release(`      standalone:\n        ${config}\n      standalone:\n        ${config}\n`),
       /yaml:10: this key appears twice/,
     ],
   };
   for (const [name, [source, message]] of Object.entries(refused)) {
-    it(`refuses ${name}, by file and line`, () =>
+    it(`refuses ${name}, and says where the problem is`, () =>
       assert.throws(() => helmReleaseEdit(source, OPTIONS), message));
   }
 });
@@ -229,20 +229,20 @@ describe("variablesEdit", () => {
   const edit = (source: string): string =>
     variablesEdit(source, { file: "vars.yaml", variable: "openbao_replicas", value: "3" });
 
-  it("changes the one value, as a string, in its own quotes", () => {
+  it("changes only the replica variable, writes it as a string, and keeps its style of quotes", () => {
     assert.equal(edit(VARIABLES), VARIABLES.replace('"1" # nodes', '"3" # nodes'));
     assert.equal(edit(VARIABLES.replace('"1"', "'1'")), VARIABLES.replace('"1"', "'3'"));
     assert.equal(edit(VARIABLES.replace('"1"', "1")), VARIABLES.replace('"1"', '"3"'));
   });
 
-  it("adds the variable where it is missing", () => {
+  it("adds the replica variable if it is missing", () => {
     const without = VARIABLES.replace('  openbao_replicas: "1" # nodes\n', "");
     assert.equal(edit(without), `${without}  openbao_replicas: "3"\n`);
   });
 
   it("changes nothing the second time", () => assert.equal(edit(edit(VARIABLES)), edit(VARIABLES)));
 
-  it("takes an encrypted file that says so in the open, and else names a way that ends (F69)", () => {
+  it("accepts a SOPS file that already shows the right value, and otherwise advises to remove git.variables (F69)", () => {
     const sops = "sops: {mac: x}\n";
     const set = `${VARIABLES.replace('"1"', '"3"')}${sops}`;
     assert.equal(edit(set), set);
@@ -252,7 +252,7 @@ describe("variablesEdit", () => {
     );
   });
 
-  it("refuses an encrypted file, and one without a ConfigMap", () => {
+  it("refuses a file that SOPS has encrypted, and a file without a ConfigMap", () => {
     assert.throws(
       () => edit(`${VARIABLES}sops: {mac: x}\n`),
       /vars\.yaml:\d{2,}: the file is encrypted by SOPS/,

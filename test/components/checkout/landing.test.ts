@@ -23,7 +23,7 @@ const both: Direction[] = ["Ingress", "Egress"];
 
 const objects = [networkPolicyObject(place, both)];
 
-/** What the branch says, and whether anything is left beside it. */
+/** Returns the branch's content and commit subjects, and any uncommitted files. */
 function stateOf(checkout: LandingCheckout): object {
   return {
     tree: checkout.git("rev-parse", `${checkout.plan.branch}^{tree}`),
@@ -32,7 +32,7 @@ function stateOf(checkout: LandingCheckout): object {
   };
 }
 
-describe("landing in Git (hazard F69)", () => {
+describe("the Git commits of stage land (F69)", () => {
   let made: LandingCheckout;
   let dir: string;
   let checkout: string;
@@ -49,7 +49,7 @@ describe("landing in Git (hazard F69)", () => {
   const release = () => made.release;
   const read = (file: string) => made.read(file);
 
-  it("makes one commit a theme, the count first (Raft never asks for one node), and leaves main as it was", async () => {
+  it("set the replica count first and switch to Raft second, on a branch that leaves main unchanged", async () => {
     const main = git("rev-parse", "main");
     const result = await land(plan);
     assert.equal(git("rev-parse", "main"), main);
@@ -63,7 +63,7 @@ describe("landing in Git (hazard F69)", () => {
     assert.equal(server.standalone.enabled, false);
   });
 
-  it("puts the Talos rule into the file of the config, as a commit of its own, before the others (F44)", async () => {
+  it("begin with a separate commit that adds the Talos firewall rule to the configured file (F44)", async () => {
     const file = "talos/patches.yaml";
     mkdirSync(join(checkout, "talos"));
     writeFileSync(join(checkout, file), "# patches\n");
@@ -76,7 +76,7 @@ describe("landing in Git (hazard F69)", () => {
     assert.deepEqual((await land({ ...plan, talos: { file, nodeSubnets: ["10.0.0.0/24"] } })).commits, []);
   });
 
-  it("edits a HelmRelease of another name and namespace, below the key of a dependency, and nothing else", async () => {
+  it("change only the values below the dependency's key in a wrapper chart's HelmRelease with another name and namespace", async () => {
     const text = read(HELM_RELEASE_FILE)
       .replace("name: openbao\n  namespace: openbao", "name: secrets-store\n  namespace: flux-system")
       .replace(/\n {2}values:\n([^]*)$/, (_, values: string) => {
@@ -94,7 +94,7 @@ describe("landing in Git (hazard F69)", () => {
     await assert.rejects(land(plan), /the file has no HelmRelease openbao for namespace openbao/);
   });
 
-  it("writes the count alone where an object of spec.valuesFrom asks for Raft already", async () => {
+  it("add only the replica count if an object in spec.valuesFrom already selects Raft", async () => {
     const config = 'storage "raft" {}';
     const referred = { server: { ha: { enabled: true, raft: { enabled: true, config } } } };
     const { values } = await land({ ...plan, referred });
@@ -102,7 +102,7 @@ describe("landing in Git (hazard F69)", () => {
     assert.deepEqual(ha, { replicas: 3 });
   });
 
-  it("finds nothing to do the second time", async () => {
+  it("are not made again by a second run", async () => {
     const first = await land(plan);
     const second = await land(plan);
     assert.deepEqual(second.commits, []);
@@ -110,7 +110,7 @@ describe("landing in Git (hazard F69)", () => {
     assert.equal(second.head, first.head);
   });
 
-  it("makes both edits where release and variables stand in one file", async () => {
+  it("contain both edits if the HelmRelease and the variables are in the same file", async () => {
     const variables = readFileSync(join(checkout, VARIABLES_FILE), "utf8").replace(/^---\n/, "");
     writeFileSync(release(), `${read(HELM_RELEASE_FILE)}---\n${variables}`);
     commitAll();
@@ -121,7 +121,7 @@ describe("landing in Git (hazard F69)", () => {
     assert.equal(server.standalone.enabled, false);
   });
 
-  it("commits as the user that git's config names, and as itself when it names none", async () => {
+  it("have the user from Git's config as their author, or the program if no user is configured", async () => {
     const before = { ...process.env };
     for (const key of Object.keys(process.env).filter((name) => /^(GIT_|EMAIL$)/.test(name))) {
       delete process.env[key];
@@ -143,7 +143,7 @@ describe("landing in Git (hazard F69)", () => {
     }
   });
 
-  it("lets the user's hook refuse, with its words, and leaves a clean tree", async () => {
+  it("can be rejected by the user's pre-commit hook, which shows the hook's message and leaves a clean working tree", async () => {
     const hook = putHook(join(checkout, ".git"), "pre-commit", "echo lint says no >&2\nexit 1");
     await assert.rejects(land(plan), { name: "LandRefusal", message: /lint says no/ });
     assert.equal(git("status", "--porcelain"), "");
@@ -151,14 +151,14 @@ describe("landing in Git (hazard F69)", () => {
     assert.equal((await land(plan)).commits.length, 2);
   });
 
-  it("makes no branch for a file that it does not understand", async () => {
+  it("are refused, and no branch is created, if the configured file has no HelmRelease", async () => {
     writeFileSync(release(), read(HELM_RELEASE_FILE).replace("kind: HelmRelease", "kind: Other"));
     commitAll();
     await assert.rejects(land(plan), { name: "LandRefusal", message: /no HelmRelease/ });
     assert.equal(git("branch", "--list", plan.branch), "");
   });
 
-  it("refuses a link that only the branch has, and leaves the file outside as it was", async () => {
+  it("are refused if the file is a symbolic link on the branch only, and the link's target stays unchanged", async () => {
     git("switch", "--quiet", "--create", plan.branch);
     const outside = join(dir, "outside.yaml");
     const text = readFileSync(join(checkout, VARIABLES_FILE), "utf8");
@@ -172,24 +172,24 @@ describe("landing in Git (hazard F69)", () => {
     assert.equal(git("branch", "--show-current"), "main");
   });
 
-  it("refuses a folder that is not there", async () => {
+  it("are refused if the checkout's folder does not exist", async () => {
     await assert.rejects(land({ ...plan, checkout: join(dir, "none") }), /there is no such folder/);
   });
 
-  it("refuses a tree with changes that are not committed, and writes nothing", async () => {
+  it("are refused if the working tree has uncommitted changes, and the checkout stays on main", async () => {
     writeFileSync(join(checkout, "draft.txt"), "mine");
     await assert.rejects(land(plan), /not committed/);
     assert.equal(git("branch", "--show-current"), "main");
   });
 
-  it("refuses a file that is not there, by its name", async () => {
+  it("are refused with the file's name if a configured file does not exist", async () => {
     await assert.rejects(
       land({ ...plan, variables: "k8s/none.yaml" }),
       /k8s\/none\.yaml: the checkout has no committed file/,
     );
   });
 
-  it("refuses a link, which could lead out of the checkout", async () => {
+  it("are refused if a configured file is a symbolic link, which could lead out of the checkout", async () => {
     const outside = join(dir, "outside.yaml");
     writeFileSync(outside, readFileSync(join(checkout, VARIABLES_FILE)));
     unlinkSync(join(checkout, VARIABLES_FILE));
@@ -198,12 +198,12 @@ describe("landing in Git (hazard F69)", () => {
     await assert.rejects(land(plan), /the checkout has no committed file/);
   });
 
-  it("refuses a folder that is no repository", async () => {
+  it("are refused if the folder is not a Git repository", async () => {
     await assert.rejects(land({ ...plan, checkout: dir }), /git finds no repository/);
   });
 });
 
-describe("landing policies in Git (hazards F69, H4)", () => {
+describe("stage land with a network policy and a replica policy in Git (F69, H4)", () => {
   let made: LandingCheckout;
   let plan: LandPlan;
   beforeEach(async () => {
@@ -217,7 +217,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
   const git = (...args: string[]) => made.git(...args);
   const path = (file: string) => join(plan.checkout, file);
 
-  it("is one commit a theme: the ports first, the exemption from the floor last", async () => {
+  it("makes one commit for each topic, with the network policy first and the end of the replica exemption last", async () => {
     const result = await land(plan);
     assert.deepEqual(result.commits, [
       "feat(openbao): let its nodes reach each other on the Raft ports",
@@ -235,7 +235,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     assert.deepEqual((await land(plan)).commits, []);
   });
 
-  it("changes the one line of the floor with its own comment, and nothing else of it", async () => {
+  it("removes only OpenBao's exemption and its comment from the replica policy", async () => {
     await land(plan);
     const changed = git("diff", "--unified=0", "main", "openbao-raft", "--", REPLICA_FLOOR_FILE);
     assert.deepEqual(
@@ -244,7 +244,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     );
   });
 
-  it("leaves the policies out where none runs", async () => {
+  it("commits no network policy if the migration has created none in the cluster", async () => {
     const { commits } = await land({ ...plan, networkPolicy: { file: RAFT_POLICY_FILE, objects: [] } });
     assert.equal(commits.length, 3);
     assert.ok(!existsSync(path(RAFT_POLICY_FILE)));
@@ -254,21 +254,21 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     ["written", () => undefined],
     ["staged", () => git("add", "--all")],
   ] as const) {
-    it(`goes on after a run that was killed once its new file was ${title}`, async () => {
+    it(`continues after a run that was killed when its new file was ${title}, but not committed`, async () => {
       await land(plan);
       const text = made.read(RAFT_POLICY_FILE);
       git("reset", "--quiet", "--hard", "main");
       mkdirSync(dirname(path(RAFT_POLICY_FILE)), { recursive: true });
       writeFileSync(path(RAFT_POLICY_FILE), text);
       stage();
-      // The gate looks by this, and must not block the run that puts it right.
+      // The gate calls this function, and must not block the run that finishes the work.
       assert.deepEqual(await foreignChanges(plan), []);
       assert.equal((await land(plan)).commits.length, 4);
       assert.equal(git("status", "--porcelain"), "");
     });
   }
 
-  it("refuses a new file of that name with another text, and leaves it", async () => {
+  it("refuses to overwrite an uncommitted file that has the network policy's file name, but other content", async () => {
     await land(plan);
     git("reset", "--quiet", "--hard", "main");
     writeFileSync(path(RAFT_POLICY_FILE), "# mine\n");
@@ -276,7 +276,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     assert.equal(made.read(RAFT_POLICY_FILE), "# mine\n");
   });
 
-  it("takes its new file back when the user's hook refuses the commit", async () => {
+  it("removes its new file again if the user's hook rejects the commit", async () => {
     const hook = putHook(path(".git"), "pre-commit", "echo lint says no >&2\nexit 1");
     await assert.rejects(land(plan), { name: "LandRefusal", message: /lint says no/ });
     assert.equal(git("status", "--porcelain"), "");
@@ -285,13 +285,13 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     assert.equal((await land(plan)).commits.length, 4);
   });
 
-  it("takes its new file back when Git ignores it, with Git's words", async () => {
+  it("removes its new file again if Git ignores it, and shows Git's message", async () => {
     writeFileSync(path(".git/info/exclude"), "*-raft.yaml\n");
     await assert.rejects(land(plan), { name: "LandRefusal", message: /ignored/ });
     assert.equal(git("status", "--porcelain", "--ignored"), "");
   });
 
-  it("leaves a file alone that Git ignores: the kustomization would list one that Flux never gets", async () => {
+  it("refuses, and leaves the file unchanged, if a Git-ignored file already has the network policy's file name", async () => {
     writeFileSync(path(".git/info/exclude"), "*-raft.yaml\n");
     writeFileSync(path(RAFT_POLICY_FILE), "# mine\n");
     for (const _run of ["first", "second"]) {
@@ -301,7 +301,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     }
   });
 
-  it("keeps what Git has committed though its answer was lost", async () => {
+  it("keeps a commit that Git made just before Git was killed, and the next run adds only the remaining commits", async () => {
     const hook = putHook(path(".git"), "post-commit", "kill -9 $PPID");
     await assert.rejects(land(plan), { name: "LandRefusal" });
     assert.equal(git("status", "--porcelain"), "");
@@ -309,7 +309,7 @@ describe("landing policies in Git (hazards F69, H4)", () => {
     assert.equal((await land(plan)).commits.length, 3);
   });
 
-  it("makes no branch when one of the files is not there or not understood", async () => {
+  it("creates no branch if a configured file is missing or has unexpected content", async () => {
     await assert.rejects(
       land({ ...plan, replicaFloor: "none.yaml" }),
       /none\.yaml: the checkout has no committed file/,
@@ -326,13 +326,13 @@ describe("landing policies in Git (hazards F69, H4)", () => {
   });
 });
 
-describe("landing in Git, with a failpoint before and after every call that changes the checkout (F2, F69)", () => {
+describe("stage land with a fault injected before or after any call that changes the checkout (F2, F69)", () => {
   afterEach(() => {
     delete process.env[RECORD_CALLS];
     armFailpoint("none", {});
   });
 
-  it("ends as a run without a fault, by one plain run more", async () => {
+  it("reaches the same result as an undisturbed run when it is run once more", async () => {
     const clean = await LandingCheckout.make();
     const record = join(clean.dir, "calls");
     process.env[RECORD_CALLS] = record;

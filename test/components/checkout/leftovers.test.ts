@@ -5,7 +5,7 @@ import { type LandPlan, land, foreignChanges } from "../../../components/checkou
 import { VARIABLES_FILE, HELM_RELEASE_FILE } from "../../../rehearsal/source/platformFiles";
 import { LandingCheckout } from "../../support/fixtures/landingCheckout";
 
-describe("changes that landing finds in the tree (hazard F69)", () => {
+describe("stage land with uncommitted changes in the working tree (F69)", () => {
   let made: LandingCheckout;
   let dir: string;
   let checkout: string;
@@ -21,7 +21,10 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
   const release = () => made.release;
   const read = (file: string) => made.read(file);
 
-  /** All texts after landing, with the branch put back to where a run that was killed after `commits` commits left it. */
+  /**
+   * Lands, and then resets the branch as if the run had been killed after `commits` commits. Returns the
+   * files as the complete run wrote them.
+   */
   async function killedAfter(commits: number): Promise<{ variables: string; helmRelease: string }> {
     await land(plan);
     const texts = { variables: read(VARIABLES_FILE), helmRelease: read(HELM_RELEASE_FILE) };
@@ -29,24 +32,24 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
     return texts;
   }
 
-  describe("after a run that was killed between write and commit", () => {
+  describe("after a run that was killed between writing and committing a file", () => {
     const kills: Record<string, (texts: { variables: string; helmRelease: string }) => void> = {
       "the file was written": ({ helmRelease }) => writeFileSync(release(), helmRelease),
       "the file was staged": ({ helmRelease }) => {
         writeFileSync(release(), helmRelease);
         git("add", "--", HELM_RELEASE_FILE);
       },
-      "the draft had not taken the file's place": ({ helmRelease }) =>
+      "only a part of the temporary file was written": ({ helmRelease }) =>
         writeFileSync(
           join(dirname(release()), `.${basename(release())}.openbao-land`),
           helmRelease.slice(0, 100),
         ),
     };
     for (const [title, kill] of Object.entries(kills)) {
-      it(`goes on: ${title}`, async () => {
+      it(`finishes the commit if ${title}`, async () => {
         const texts = await killedAfter(1);
         kill(texts);
-        // The gate looks by this, and must not block the run that puts it right.
+        // The gate calls this function, and must not block the run that finishes the work.
         assert.deepEqual(await foreignChanges(plan), []);
         const result = await land(plan);
         assert.deepEqual(result.commits, ["feat(openbao): run on Raft with 3 nodes"]);
@@ -55,13 +58,13 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
       });
     }
 
-    it("goes on where Git writes Windows line ends into the tree", async () => {
+    it("finishes the commit if Git checks out files with Windows line endings", async () => {
       git("config", "core.autocrlf", "true");
       git("rm", "--cached", "-r", "--quiet", ".");
       git("reset", "--quiet", "--hard");
       assert.match(read(HELM_RELEASE_FILE), /\r\n/);
       const { helmRelease } = await killedAfter(1);
-      // As git gives it, and as an editor that makes them Unix ones.
+      // The file as Git checks it out, and as an editor saves it with Unix line endings.
       for (const text of [helmRelease, helmRelease.replaceAll("\r\n", "\n")]) {
         writeFileSync(release(), text);
         assert.deepEqual(await foreignChanges(plan), []);
@@ -70,7 +73,7 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
       assert.equal(git("status", "--porcelain"), "");
     });
 
-    it("never writes through a link that lies in the draft's place, where git ignores it", async () => {
+    it("does not write through a Git-ignored symbolic link that has the name of its temporary file", async () => {
       const other = join(dir, "other");
       writeFileSync(other, "not ours\n");
       writeFileSync(join(checkout, ".git/info/exclude"), ".*.openbao-land\n");
@@ -80,7 +83,7 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
       assert.equal(lstatSync(release()).isFile(), true);
     });
 
-    it("refuses when the same file holds an edit of somebody else too, by the file's name", async () => {
+    it("refuses, and names the file, if that file also contains somebody else's edit", async () => {
       const { helmRelease } = await killedAfter(1);
       writeFileSync(release(), `${helmRelease}# mine\n`);
       assert.deepEqual(await foreignChanges(plan), [HELM_RELEASE_FILE]);
@@ -88,7 +91,7 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
       assert.match(read(HELM_RELEASE_FILE), /# mine/);
     });
 
-    it("refuses our own edit on a branch that is not ours: somebody made it there by hand", async () => {
+    it("refuses its own edit if that is on another branch than the migration's, where somebody must have made it by hand", async () => {
       const { helmRelease } = await killedAfter(0);
       git("switch", "--quiet", "main");
       writeFileSync(release(), helmRelease);
@@ -97,11 +100,11 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
     });
   });
 
-  describe("writes nothing through a link that git was told not to look at", () => {
+  describe("writes nothing through a symbolic link that skip-worktree hides from Git", () => {
     const variables = join("k8s", "clusters", "prod", "bootstrap");
     const hidden = () => git("ls-files", "--", variables).split("\n");
 
-    it("in place of the file", async () => {
+    it("if the link replaces the file to edit", async () => {
       git("update-index", "--skip-worktree", VARIABLES_FILE);
       const outside = join(dir, "outside.yaml");
       writeFileSync(outside, read(VARIABLES_FILE));
@@ -115,7 +118,7 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
       assert.equal(readFileSync(outside, "utf8"), before);
     });
 
-    it("in place of a folder above it", async () => {
+    it("if the link replaces a folder above the file to edit", async () => {
       git("update-index", "--skip-worktree", ...hidden());
       const outside = join(dir, "outside");
       cpSync(join(checkout, variables), outside, { recursive: true });
@@ -129,7 +132,7 @@ describe("changes that landing finds in the tree (hazard F69)", () => {
   });
 
   for (const flag of ["--skip-worktree", "--assume-unchanged"]) {
-    it(`commits no edit of somebody else that ${flag} hides from git status`, async () => {
+    it(`refuses, instead of committing it, somebody else's edit that ${flag} hides from git status`, async () => {
       git("update-index", flag, HELM_RELEASE_FILE);
       const mine = `${read(HELM_RELEASE_FILE)}# mine\n`;
       writeFileSync(release(), mine);

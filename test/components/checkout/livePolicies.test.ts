@@ -14,10 +14,10 @@ const place = { namespace: "openbao", release: "openbao" };
 
 const both: Direction[] = ["Ingress", "Egress"];
 
-describe("the policies that run (hazard F69)", () => {
+describe("the migration's network policies in the cluster (F69)", () => {
   const live = (path: string, spec: object) => livePolicies(new FakeKube().put(path, { spec }), place);
 
-  it("are what is landed, in their own directions", async () => {
+  it("are read for the commit with the directions (ingress, egress) that they have in the cluster", async () => {
     const wanted = networkPolicyObject(place, ["Egress"]);
     assert.deepEqual(await live(NETPOL, wanted.spec), [wanted]);
     const cilium = ciliumPolicyObject(place, ["Ingress"]);
@@ -25,7 +25,7 @@ describe("the policies that run (hazard F69)", () => {
     assert.deepEqual(await livePolicies(new FakeKube(), place), []);
   });
 
-  it("are landed in the form in which this or an earlier release has created them", async () => {
+  it("are read for the commit in the form in which this or an earlier release has created them", async () => {
     for (const form of [{ oldCilium: true }, { serversOnly: true }, { ambient: true }])
       for (const [path, build] of [
         [NETPOL, networkPolicyObject],
@@ -36,7 +36,7 @@ describe("the policies that run (hazard F69)", () => {
       }
   });
 
-  it("are refused when somebody changed one: Git would take that back", async () => {
+  it("are refused for the commit if somebody has changed their rules, because the commit would undo that change", async () => {
     const { spec } = networkPolicyObject(place, both);
     await assert.rejects(
       live(NETPOL, { ...spec, ingress: [{}] }),

@@ -25,19 +25,19 @@ function refused(act: () => unknown, words: RegExp): void {
   });
 }
 
-describe("the policies of stage network in the checkout (hazards H4, F69)", () => {
+describe("the network policies that stage land writes to the checkout (H4, F69)", () => {
   const file = "k8s/openbao/raft.yaml";
   const edit = (text?: string, kustomization?: string) =>
     networkPolicyEdit({ file, objects }, text, kustomization);
 
-  it("are a file of their own, which the kustomization beside it lists; its comments and order stay", () => {
+  it("go into a new file, which is added to the kustomization beside it without changing its comments or order", () => {
     const { text, kustomization } = edit(undefined, KUSTOMIZATION);
     assert.deepEqual(parse(text), objects[0]);
     assert.equal(kustomization, "# ours\nresources:\n  - a.yaml # first\n  - raft.yaml\n\n# the end\n");
     assert.deepEqual(edit(text, kustomization), { text, kustomization });
   });
 
-  it("are listed where only the line is missing, and not twice where it is written otherwise", () => {
+  it("are added to the kustomization if only that entry is missing, but not if it is spelled differently (./raft.yaml)", () => {
     const { text } = edit(undefined, KUSTOMIZATION);
     assert.match(edit(text, KUSTOMIZATION).kustomization!, /- raft\.yaml\n/);
     const other = "resources: [./raft.yaml]\n";
@@ -45,14 +45,14 @@ describe("the policies of stage network in the checkout (hazards H4, F69)", () =
     assert.equal(edit(text, "resources: [a.yaml]\n").kustomization, "resources: [a.yaml, raft.yaml]\n");
   });
 
-  it("are documents at the end of the user's own file, whose kustomization is the user's", () => {
+  it("are appended to an existing file of the user, without any change to the kustomization", () => {
     const { text, kustomization } = edit(USERS, KUSTOMIZATION);
     assert.ok(text.startsWith(`${USERS}---\n`));
     assert.equal(kustomization, undefined);
     assert.deepEqual(edit(text), { text });
   });
 
-  it("are set right where they stand with other rules", () => {
+  it("are corrected in place if the file already has them with other rules", () => {
     const one = networkPolicyEdit(
       { file, objects: [networkPolicyObject(place, ["Ingress"])] },
       USERS,
@@ -63,13 +63,13 @@ describe("the policies of stage network in the checkout (hazards H4, F69)", () =
     assert.deepEqual(parse(text.split("---\n")[1]!), objects[0]);
   });
 
-  it("leave a document alone that says the same without a namespace or with a label more", () => {
+  it("are left unchanged if the file has the same rules, only without a namespace or with an extra label", () => {
     const { namespace: _, ...metadata } = objects[0]!.metadata;
     const text = `${USERS}---\n${JSON.stringify({ ...objects[0], metadata: { ...metadata, labels: { a: "b" } } })}\n`;
     assert.deepEqual(edit(text), { text });
   });
 
-  it("name no rule for a direction that is free (F46)", () => {
+  it("have no rule for a direction (ingress or egress) that is not restricted (F46)", () => {
     for (const [direction, rule] of [
       ["Ingress", "ingress"],
       ["Egress", "egress"],
@@ -79,7 +79,7 @@ describe("the policies of stage network in the checkout (hazards H4, F69)", () =
     }
   });
 
-  it("are both kinds where Cilium restricts, too", () => {
+  it("include both a NetworkPolicy and a CiliumNetworkPolicy if Cilium also restricts traffic", () => {
     const cilium = ciliumPolicyObject(place, ["Ingress"]);
     const { text } = networkPolicyEdit({ file, objects: [...objects, cilium] }, undefined, KUSTOMIZATION);
     assert.deepEqual(
@@ -88,7 +88,7 @@ describe("the policies of stage network in the checkout (hazards H4, F69)", () =
     );
   });
 
-  it("are refused without a kustomization that could list them, and by line in one without resources", () => {
+  it("are refused if the kustomization is missing or cannot list them, or if their file is invalid YAML", () => {
     refused(() => edit(), /raft\.yaml: there is no k8s\/openbao\/kustomization\.yaml/);
     refused(
       () => edit(undefined, "# a\nkind: Kustomization\n"),

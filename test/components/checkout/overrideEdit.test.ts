@@ -36,7 +36,7 @@ describe("the edit of a values file that Argo CD reads", () => {
     );
   });
 
-  it("writes a credential only into a file that has it already", () => {
+  it("writes a config with a credential only into a file that already contains that credential", () => {
     const seal = 'seal "transit" { token = "s.secret" }\n';
     const secret = override({ values: raftLayer(`storage "raft" {}\n${seal}`, "argocd") });
     const hasIt = (config: string) => `server:\n  standalone:\n    config: ${JSON.stringify(config)}\n`;
@@ -75,7 +75,7 @@ describe("the edit of an Application's inline values", () => {
     );
   });
 
-  it("refuses a file without the Application, or without its source", () => {
+  it("refuses a file that lacks the Application, or whose Application lacks the expected source", () => {
     assert.throws(
       () => applicationEdit(manifest("", "other"), "app.yaml", override()),
       /has no Application openbao/,

@@ -46,7 +46,7 @@ function setUp(files: Record<string, string> = {}, more: Partial<LandPlan> = {})
   return { plan, git, read, changed: () => git("diff", "--name-only", "main", "HEAD").split("\n") };
 }
 
-describe("a landing through git.patch (F121)", () => {
+describe("stage land with the config key git.patch (F121)", () => {
   it("creates the patch, lists it in the overlay, and leaves the base as it is", async () => {
     const { plan, read, changed } = setUp();
     const { values, files } = await land(plan);
@@ -80,7 +80,7 @@ describe("a landing through git.patch (F121)", () => {
     assert.match(String(at(values, "server", "ha", "raft", "config")), /log_level = "debug"/);
   });
 
-  it("replaces the override with which a server was kept on file storage below a base for Raft", async () => {
+  it("replaces the patch's values that kept this server on file storage while the base already selects Raft", async () => {
     const { plan: first, read } = setUp({}, { patch: undefined });
     await land(first);
     const server = { standalone: SERVER.standalone, ha: { enabled: false, raft: { enabled: false } } };
@@ -104,7 +104,7 @@ describe("a landing through git.patch (F121)", () => {
     assert.deepEqual(at(parse(read(PATCH)), "metadata"), { name: "openbao", namespace: "openbao" });
   });
 
-  it("does not count the patch in a commit whose kustomization has lost its entry", async () => {
+  it("ignores the patch when it computes the values of a commit whose kustomization no longer lists the patch", async () => {
     const { plan, git } = setUp();
     const { head } = await land(plan);
     git("checkout", "main", "--", OVERLAY);
@@ -149,26 +149,31 @@ describe("a landing through git.patch (F121)", () => {
     ["a patch outside every overlay", {}, { patch: "raft.yaml" }, /no kustomization in this folder or above/],
     ["a JSON patch", { [PATCH]: "- { op: add, path: /a, value: 1 }\n" }, {}, /has no HelmRelease openbao/],
     [
-      "the patch of a HelmRelease with a part of this one's name",
+      "a patch for a HelmRelease whose name is only a part of this HelmRelease's name",
       { [PATCH]: OWN_PATCH.replace("name: openbao", "name: bao") },
       {},
       /another name or namespace than the HelmRelease in apps\/base/,
     ],
     [
-      "the patch of a HelmRelease in another namespace",
+      "a patch for a HelmRelease in another namespace",
       { [PATCH]: OWN_PATCH.replace("namespace: openbao", "namespace: second") },
       {},
       /another name or namespace than the HelmRelease in apps\/base/,
     ],
     [
-      "a patch for every HelmRelease",
+      "a patch that targets every HelmRelease",
       { [PATCH]: OWN_PATCH, [OVERLAY]: `${LISTING}    target: { kind: HelmRelease }\n` },
       {},
       /does not name one object/,
     ],
-    ["a patch with a directive", { [PATCH]: `${OWN_PATCH}      $patch: replace\n` }, {}, /directive \$patch/],
     [
-      "a second values file that is missing",
+      "a patch with a $patch directive",
+      { [PATCH]: `${OWN_PATCH}      $patch: replace\n` },
+      {},
+      /directive \$patch/,
+    ],
+    [
+      "a second values file that does not exist",
       { "v.yaml": "{}\n" },
       { helmRelease: "v.yaml", plainValues: true },
       /no committed file/,
@@ -204,7 +209,7 @@ describe("a landing through git.patch (F121)", () => {
 });
 
 describe("the edit of a patch", () => {
-  it("gives both files together the hardened values, however the lists and the hook are spread over them", () => {
+  it("makes base and patch merge to the hardened values, whichever of them defines the volumes and the postStart hook", () => {
     const part = fc.record(
       {
         postStart: fc.constant(SERVER.postStart),

@@ -31,7 +31,7 @@ const text = (journal: readonly JournalEntry[] = JOURNAL, shared: PullRequest["s
   });
 
 describe("the text for the pull request", () => {
-  it("names the other readers of a shared file directly below its title, as plain text (F121)", () => {
+  it("names the other users of a shared file directly below its title, and escapes their names (F121)", () => {
     const others = ["the overlay `x` <b>\n# prod"];
     const lines = text(JOURNAL, [
       { key: "helmRelease", file: "base.yaml", others, isOwnUnknown: false },
@@ -41,11 +41,11 @@ describe("the text for the pull request", () => {
     assert.doesNotMatch(text(), /changes other clusters/);
   });
 
-  it("says so if the search for other readers has failed", () => {
+  it("says so if the search for other clusters that read the files has failed", () => {
     assert.match(text(JOURNAL, "unknown").split("\n")[2]!, /search for other clusters .* has failed/);
   });
 
-  it("names themes, files, what was verified, and warns of a revert", async () => {
+  it("lists the commits, the files and what was verified, and warns against a revert", async () => {
     for (const part of [
       "# Run OpenBao `vault/openbao` on Raft with 3 nodes",
       "- feat(openbao): ask for 3 replicas\n- feat(openbao): run on Raft with 3 nodes",
@@ -58,12 +58,12 @@ describe("the text for the pull request", () => {
     }
   });
 
-  it("is short, and has neither text from the journal nor a check that did not run", () => {
+  it("has at most 30 lines, quotes no text from the journal, and mentions no check that did not run", () => {
     assert.ok(text().split("\n").length <= 30);
     assert.doesNotMatch(text(), /script|compare-verify|took over|came back/);
   });
 
-  it("is the same after landing and resuming, so that a second landing says the same", async () => {
+  it("stays the same after the steps land-git and resume, so that a repeated run writes the same text", async () => {
     const later = [...JOURNAL, entry("land-git", "done", { head: "x" }), entry("resume", "done", {})];
     assert.equal(text(later), text());
   });

@@ -26,22 +26,22 @@ describe("fluxSubstitute", () => {
     ["${lines}", "xy"],
   ];
   for (const [source, text] of cases) {
-    it(`makes ${JSON.stringify(text)} of ${JSON.stringify(source)}`, () => {
+    it(`turns ${JSON.stringify(source)} into ${JSON.stringify(text)}`, () => {
       assert.equal(fluxSubstitute(source, { a: "1", empty: "", lines: "x\ny" }).text, text);
     });
   }
 
-  it("names the variables that have neither value nor default", () => {
+  it("names the variables that have neither a value nor a default", () => {
     assert.deepEqual(fluxSubstitute("${a} ${b:=x} ${c} ${toString}", { c: "1" }).missing, ["a", "toString"]);
   });
 
-  it("takes what a text function makes for unknown, and goes on behind it", () => {
+  it("treats the result of a string function such as ${a^^} as unknown, and still substitutes the text after it", () => {
     for (const one of ["${a^^}", "${a/x/y}", "${a:1}", "${a##*-}", "${a%%${b}*}", "${a:?no a}"]) {
       assert.equal(fluxSubstitute(`<${one}> ${"${a}"}`, { a: "1" }).text, `<${UNKNOWN}> 1`, one);
     }
   });
 
-  it("refuses what Flux cannot read either, by line", () => {
+  it("refuses a malformed placeholder that Flux also rejects, and names its line", () => {
     for (const bad of ["${a", "${}", "${a:=x", "${@}"]) {
       assert.throws(() => fluxSubstitute(`\n${bad}`, {}), /^LandRefusal: line 2 has "\$\{" without/, bad);
     }
@@ -52,18 +52,18 @@ describe("renderValues", () => {
   const render = (source: string, variables: string): unknown =>
     renderValues(source, FILES, variablesOf(variables, "vars.yaml"));
 
-  it("gives, of the landed files, what the flip put on the live release", () => {
+  it("renders the landed files to the same Raft values that the migration has put on the live release", () => {
     const before = render(HELM_RELEASE, VARIABLES) as Record<string, unknown>;
     const names = { release: "openbao", namespace: "openbao", replicas: 3 };
     const layer = raftLayer(raftConfig(standaloneConfig(before)!, names));
-    // The count is the second layer's.
+    // The replica count comes from a second layer of values.
     const live = merged(merged(before, layer), { server: { ha: { replicas: 3 } } });
     const after = render(HELM_RELEASE_RAFT, VARIABLES.replace('"1"', '"3"'));
     assert.deepEqual(valueDifferences(after, live, OWNED_VALUES), []);
     assert.equal((live as { server: { dataStorage: { size: string } } }).server.dataStorage.size, "10Gi");
   });
 
-  it("reads numbers and words as Kubernetes does", () => {
+  it('parses YAML numbers, dates and words such as "on" as Kubernetes does', () => {
     const source = HELM_RELEASE.replace(
       "csi:\n",
       "csi:\n      mode: 0640\n      octal: 0o17\n      hex: 0x1F\n      at: 12:30\n      day: 2026-01-02\n      on: yes\n",
@@ -80,7 +80,7 @@ describe("renderValues", () => {
     });
   });
 
-  it("takes a variable that only a Secret may hold for what runs, and nothing beside it (F69)", () => {
+  it("lets an undefined variable, which a Secret may define, match any live text, but compares the text around it (F69)", () => {
     const source = HELM_RELEASE.replace(
       "csi:\n",
       "csi:\n      url: https://${HOST}.${DOMAIN}/v1\n      size: ${SIZE}\n      lines: |\n        a ${DOMAIN}\n        b\n",
@@ -94,7 +94,7 @@ describe("renderValues", () => {
     assert.deepEqual(differ({ lines: "a x\nc\nb\n", size: [3] }), ["size (different)", "lines (different)"]);
   });
 
-  it("takes no default for what runs where a Secret may hold the variable, but for the count (F69)", () => {
+  it("does not compare a variable's default with the live value if a Secret may define it, except for the replica count (F69)", () => {
     const source = HELM_RELEASE.replace("csi:\n", "csi:\n      url: ${HOST:=a}.${DOMAIN:=b}\n");
     const files = { ...FILES, replicasVariable: "openbao_replicas" };
     const rendered = (secretVariables: boolean) => {
@@ -109,14 +109,14 @@ describe("renderValues", () => {
     assert.deepEqual(rendered(false), ["server.replicas (different)", "csi.url (different)"]);
   });
 
-  it("leaves shell variables alone where the Kustomization has no variables, as Flux does (F69)", () => {
+  it("leaves shell variables unchanged if the Kustomization substitutes no variables, as Flux does (F69)", () => {
     const script = "n=${HOSTNAME##*-}; echo $$ ${@}";
     const source = HELM_RELEASE.replace("csi:\n", () => `csi:\n      script: "${script}"\n`);
     const { csi } = renderValues(source, { ...FILES, substitutes: false }, {}) as { csi: object };
     assert.deepEqual(csi, { enabled: "-", script });
   });
 
-  it("lets what the Kustomization itself says win over the file of the checkout, as Flux does", () => {
+  it("prefers the Kustomization's inline variables to those of the variables file, as Flux does", () => {
     const all = variablesIn(new Map([["variables.yaml", 'kind: ConfigMap\ndata: { a: "2", b: "2" }\n']]), {
       ...FILES,
       variables: "variables.yaml",
@@ -126,7 +126,7 @@ describe("renderValues", () => {
     assert.deepEqual(all, { a: "2", b: "3" });
   });
 
-  it("leaves an object alone that is not to be substituted", () => {
+  it("substitutes no variables in an object whose annotation disables substitution", () => {
     const source = HELM_RELEASE.replace(
       "  labels:\n",
       "  annotations: {kustomize.toolkit.fluxcd.io/substitute: disabled}\n  labels:\n",
@@ -137,14 +137,14 @@ describe("renderValues", () => {
 });
 
 describe("valueDifferences", () => {
-  it("gives paths and kinds, never a value", () => {
+  it("reports the path and the kind of each difference, but never a value", () => {
     const rendered = parse("a: {b: 1, c: [1]}\nd: secret1\ne: 1\n") as unknown;
     const live = parse('a: {b: "1", c: [1]}\nd: secret2\nf: 1\n') as unknown;
     const lines = valueDifferences(rendered, live).map(differenceLine);
     assert.deepEqual(lines, ["a.b (different)", "d (different)", "e (extra)", "f (missing)"]);
   });
 
-  it("can be limited to the owned fields", () => {
+  it("can be limited to the fields that the migration sets", () => {
     const live = { server: { ha: { replicas: 3, other: 1 }, dataStorage: { storageClass: "hcloud" } } };
     const lines = valueDifferences({ server: { ha: { replicas: 1 } } }, live, OWNED_VALUES).map(
       differenceLine,

@@ -6,7 +6,7 @@ import { replicaFloorEdit } from "../../../components/checkout/replicaFloorEdit"
 const options = { file: "floor.yaml", namespace: "vault", release: "bao" };
 const floor = (text: string): string => replicaFloorEdit(text, options);
 
-/** A policy of one rule with this `exclude`, six spaces deep. */
+/** Returns a policy whose only rule has this `exclude` section. */
 function policy(exclude: string): string {
   const lines = exclude.split("\n").map((line) => `        ${line}`);
   return [
@@ -28,24 +28,24 @@ const NAMESPACES = policy(
   "any:\n  # these cannot\n  - resources:\n      namespaces:\n        - velero # one\n        - vault # two\n        - other",
 );
 
-/** The exclude of the one rule. */
+/** Returns the `exclude` section of the policy's only rule. */
 function excluded(text: string): unknown {
   return (parse(text) as { spec: { rules: { exclude?: unknown }[] } }).spec.rules[0]!.exclude;
 }
 
-describe("the exemption from the replica floor (hazard F69)", () => {
-  it("loses the namespace's own line, and every other byte stays", () => {
+describe("the edit that ends OpenBao's exemption from a Kyverno policy for minimum replicas (F69)", () => {
+  it("removes the line with OpenBao's namespace, and keeps every other byte", () => {
     assert.equal(floor(NAMESPACES), NAMESPACES.replace("                - vault # two\n", ""));
   });
 
-  it("stays as it is the second time, and where the policy exempts the server nowhere", () => {
+  it("changes nothing the second time, or if the policy has no exemption", () => {
     const once = floor(NAMESPACES);
     assert.equal(floor(once), once);
     const bare = once.replace(/ {6}exclude:\n[^]*(?= {6}validate)/, "");
     assert.equal(floor(bare), bare);
   });
 
-  it("keeps CRLF line ends, and takes an item out of a list in brackets", () => {
+  it("keeps CRLF line endings, and removes the namespace from a list in brackets", () => {
     const crlf = NAMESPACES.replace(/\n/g, "\r\n");
     assert.equal(floor(crlf), floor(NAMESPACES).replace(/\n/g, "\r\n"));
     const flow = policy("any:\n  - resources: { namespaces: [velero, vault, x], kinds: [StatefulSet] }");
@@ -56,7 +56,7 @@ describe("the exemption from the replica floor (hazard F69)", () => {
     );
   });
 
-  it("takes the comment above that speaks of the namespace, and leaves one that does not", () => {
+  it("also removes the comment above the entry if it mentions the namespace, and keeps it otherwise", () => {
     const with2 = NAMESPACES.replace(
       "- vault # two",
       "# Vault is one node,\n                # for a while\n                - vault",
@@ -66,7 +66,7 @@ describe("the exemption from the replica floor (hazard F69)", () => {
     assert.match(floor(heading), /# singletons\n +- other/);
   });
 
-  it("goes as a whole where it is for this server alone: an empty list would exempt everything", () => {
+  it("removes the whole exemption if it covers only this server, because an empty list would exempt everything", () => {
     const alone = "- resources:\n      namespaces: [vault]";
     const among = policy(`any:\n  - resources:\n      names: [x]\n  ${alone}`);
     assert.deepEqual(excluded(floor(among)), { any: [{ resources: { names: ["x"] } }] });
@@ -77,21 +77,21 @@ describe("the exemption from the replica floor (hazard F69)", () => {
     assert.match(floor(joint), /name: three # replicas\n {6}validate/);
   });
 
-  it("is dropped by the StatefulSet's name, too", () => {
+  it("also removes an exemption by the StatefulSet's name", () => {
     const names = policy("any:\n  - resources:\n      names:\n        - x\n        - bao");
     assert.deepEqual(excluded(floor(names)), { any: [{ resources: { names: ["x"] } }] });
     const pair = policy("any:\n  - resources:\n      names: [bao]\n      namespaces: [vault]");
     assert.equal(excluded(floor(pair)), undefined);
   });
 
-  it("knows the namespace by a Flux variable, too", () => {
+  it("recognises the namespace if it is written as a Flux variable", () => {
     const named = NAMESPACES.replace("- vault", "- ${bao_namespace:=x}");
     const edited = replicaFloorEdit(named, { ...options, variables: { bao_namespace: "vault" } });
     assert.equal(edited, floor(NAMESPACES));
     assert.equal(floor(named), named);
   });
 
-  it("leaves what does not take the server in: other kinds, other namespaces, a label", () => {
+  it("keeps exemptions for other kinds, other namespaces, label selectors and users", () => {
     for (const one of [
       "any:\n  - resources:\n      kinds: [Deployment]\n      namespaces: [vault]",
       "any:\n  - resources:\n      names: [bao]\n      namespaces: [other]",
@@ -101,14 +101,14 @@ describe("the exemption from the replica floor (hazard F69)", () => {
       assert.equal(floor(policy(one)), policy(one));
   });
 
-  it("leaves the exemptions from other rules of the policy: without one the server's pods may be refused", () => {
+  it("keeps the exemptions from the policy's other rules, without which the server's pods might be rejected", () => {
     const other = NAMESPACES.slice(NAMESPACES.indexOf("    - name: three"))
       .replace("three # replicas", "non-root")
       .replace("too few replicas", "no root");
     assert.equal(floor(NAMESPACES + other), floor(NAMESPACES) + other);
   });
 
-  it("leaves a joint condition that another workload alone meets", () => {
+  it("keeps an exemption whose combined conditions (all) match only another workload", () => {
     for (const one of ["names: [exporter]", "kinds: [Deployment]", "selector: { matchLabels: { a: b } }"]) {
       const joint = policy(`all:\n  - resources:\n      namespaces: [vault]\n  - resources: { ${one} }`);
       assert.equal(floor(joint), joint);
@@ -116,37 +116,37 @@ describe("the exemption from the replica floor (hazard F69)", () => {
   });
 
   const cases: Record<string, [text: string, words: RegExp]> = {
-    "a pattern that takes the namespace in": [
+    "a wildcard pattern that matches the namespace": [
       NAMESPACES.replace("- vault #", '- "va*" #'),
       /^floor\.yaml:14: the pattern "va\*" exempts vault/,
     ],
-    "names and namespaces of several workloads": [
+    "an exemption with several names and several namespaces": [
       policy("any:\n  - resources:\n      names: [bao, x]\n      namespaces: [vault, y]"),
       /^floor\.yaml:10: this exemption names several namespaces/,
     ],
-    "a list that another place reads": [
+    "a list whose YAML anchor is used elsewhere": [
       NAMESPACES.replace("namespaces:", "namespaces: &n") + "x: *n\n",
       /^floor\.yaml:13: another place reads this value by its anchor \(&n\)/,
     ],
-    "an item with other text on its line": [
+    "a file that mixes YAML's flow and block styles incorrectly": [
       policy("any:\n  - resources:\n      namespaces: [vault]\n  - resources: { names: [x] }").replace(
         "      exclude:\n        any:\n",
         "      exclude: {\n any: [\n",
       ),
       /^floor\.yaml:/,
     ],
-    "no policy of Kyverno": [
+    "a file without a Kyverno policy": [
       "kind: ConfigMap\nmetadata: { name: a }\n",
       /the file has no Kyverno policy\. It has: ConfigMap a\./,
     ],
-    "two policies": [`${NAMESPACES}---\n${NAMESPACES}`, /a Kyverno policy 2 times/],
+    "a file with two policies": [`${NAMESPACES}---\n${NAMESPACES}`, /a Kyverno policy 2 times/],
     "a policy without rules": [
       "apiVersion: kyverno.io/v1\nkind: ClusterPolicy\nspec: {}\n",
       /^floor\.yaml:1: this policy has no list spec\.rules/,
     ],
   };
   for (const [title, [text, words]] of Object.entries(cases)) {
-    it(`refuses ${title}, by file and line`, () => {
+    it(`refuses ${title}, and says where the problem is`, () => {
       assert.throws(
         () => floor(text),
         (error: unknown) => {

@@ -21,24 +21,24 @@ function documents(text: string): unknown[] {
   return parseAllDocuments(text).map((document) => (document as { toJS(): unknown }).toJS());
 }
 
-describe("the Talos rule in the checkout (hazards H4, F44)", () => {
-  it("is put at the end, and every other byte stays", () => {
+describe("the Talos firewall rule that stage land writes to the checkout (H4, F44)", () => {
+  it("is appended to the file, and every other byte stays the same", () => {
     const text = talosEdit(EXISTING, options);
     assert.ok(text.startsWith(EXISTING));
     assert.deepEqual(documents(text).slice(2), [networkRule(options.nodeSubnets)]);
   });
 
-  it("is the whole of an empty file, or of one with comments only", () => {
+  it("becomes the only document of a file that is empty or has only comments", () => {
     assert.deepEqual(documents(talosEdit("", options)), [networkRule(options.nodeSubnets)]);
     assert.deepEqual(documents(talosEdit("# ours\n", options)), [networkRule(options.nodeSubnets)]);
   });
 
-  it("stays as it is the second time", () => {
+  it("is not changed or added again by a second edit", () => {
     const once = talosEdit(EXISTING, options);
     assert.equal(talosEdit(once, options), once);
   });
 
-  it("is set right where it stands when the subnets differ", () => {
+  it("is corrected in place if its subnets differ", () => {
     const once =
       talosEdit(EXISTING, options) + "---\n# last\napiVersion: v1alpha1\nkind: WatchdogTimerConfig\n";
     const other = { ...options, nodeSubnets: ["10.1.0.0/16", "fd00::/64"] };
@@ -49,7 +49,7 @@ describe("the Talos rule in the checkout (hazards H4, F44)", () => {
     assert.equal(talosEdit(twice, other), twice);
   });
 
-  it("is refused where nothing is blocked by default: there it would close the ports (F46)", () => {
+  it("is refused if the firewall blocks nothing by default, because the rule would then close the ports (F46)", () => {
     const accept = EXISTING.replace("ingress: block # by default", "ingress: accept");
     assert.throws(
       () => talosEdit(accept, options),
@@ -61,7 +61,7 @@ describe("the Talos rule in the checkout (hazards H4, F44)", () => {
     );
   });
 
-  it("is refused in a file whose other documents Talos reads alone, and names another way", () => {
+  it("is refused in a list of JSON patches or in a file that is not a Talos patch, but is appended to a machine patch", () => {
     const lists = [
       "- op: add\n  path: /machine/kubelet/extraArgs\n  value: {a: b}\n",
       '[{"op": "remove", "path": "/cluster/proxy"}]',
@@ -80,7 +80,7 @@ describe("the Talos rule in the checkout (hazards H4, F44)", () => {
     assert.ok(talosEdit(machine, options).startsWith(`${machine}---\n`));
   });
 
-  it("is refused when it stands there twice, or the file does not parse", () => {
+  it("is refused if the file already has it twice, or is invalid YAML", () => {
     const once = talosEdit(EXISTING, options);
     const twice = `${once}---\n${once.split("---\n").at(-1)}`;
     assert.throws(() => talosEdit(twice, options), /NetworkRuleConfig openbao-raft 2 times/);

@@ -12,7 +12,7 @@ const REST =
 const OLD = { server: { standalone: { config: `${REST}storage "file" {\n  path = "/openbao/data"\n}\n` } } };
 const remove = (text: string): string => removeStandaloneConfig(text, "values.yaml", 0, []);
 
-describe("the standalone config in the commit of stage land", () => {
+describe("the old value server.standalone.config in the commit of stage land", () => {
   const override = {
     values: raftLayer(`${REST}storage "raft" {}\n`),
     valuePaths: [[]],
@@ -25,24 +25,24 @@ describe("the standalone config in the commit of stage land", () => {
     ["Argo CD", (text: string) => valuesFileEdit(text, "values.yaml", override)],
     ["Helm or Flux", (text: string) => helmReleaseEdit(text, options)],
   ] as const) {
-    it(`is removed with ${delivery}, and a second run accepts the credential that has moved`, () => {
+    it(`is removed with ${delivery}, and a second run accepts the credential that has moved into the Raft config`, () => {
       const edited = edit(stringify(OLD));
       assert.equal(standaloneConfig(parse(edited)), undefined);
       assert.equal(edit(edited), edited);
     });
 
-    it(`stays with ${delivery} on a branch of release 1.0.0, which may be merged already`, () => {
+    it(`is kept with ${delivery} on a branch that release 1.0.0 has committed, which may be merged already`, () => {
       const committed = stringify(merged(OLD, parse(edit(stringify(OLD))) as Record<string, unknown>));
       assert.equal(edit(committed), committed);
     });
   }
 
-  it("leaves the comments around it", () => {
+  it("is removed without the comments around it", () => {
     const [above, below] = ["server:\n  standalone:\n    # above\n", "    # below\n    enabled: false\n"];
     assert.equal(remove(`${above}    config: |\n      ui = true\n${below}`), above + below);
   });
 
-  it("stays if something else uses it, or if it shares its line", () => {
+  it("is kept if an alias or a template uses it, or if other values are on the same line", () => {
     const start = "server:\n  standalone:\n    enabled: false\n    config:";
     for (const text of [
       `${start} &old x\ncopy: *old\n`,

@@ -31,7 +31,7 @@ describe("the place of the Helm values in an empty values file", () => {
     assert.deepEqual(await written(files), { openbao: values });
   });
 
-  it("is below the dependency's name if no file shows it", async () => {
+  it("is below the dependency's name if no file shows where the server is configured", async () => {
     assert.deepEqual(await written({}, ["https://example.test/values.yaml"]), { openbao: values });
   });
 });

@@ -8,14 +8,14 @@ const ENABLED = { path: ["server", "ha", "enabled"], value: true };
 const CONFIG = { path: ["server", "ha", "raft", "config"], value: 'storage "raft" {}\n\nui = true\n' };
 
 describe("yamlEdit", () => {
-  it("indents by the file's own step", () => {
+  it("indents new keys by the same width as the rest of the file", () => {
     const source = "global:\n    # one\n    tls: true\nserver:\n    ha:\n        replicas: 1\n";
     const config =
       '        raft:\n            config: |\n                storage "raft" {}\n\n                ui = true\n';
     assert.equal(edit(source, ENABLED, CONFIG), `${source}        enabled: true\n${config}`);
   });
 
-  it("keeps a text whose first line is indented, at any step", () => {
+  it("writes a multi-line string with an indented first line correctly, whatever the file's indentation", () => {
     const value = "\n  a\nb\n";
     for (const step of [2, 3, 4]) {
       const written = edit(`x:\n${" ".repeat(step)}y: 1\n`, { path: ["x", "z"], value });
@@ -23,19 +23,19 @@ describe("yamlEdit", () => {
     }
   });
 
-  it("puts a key below a comment that is indented deeper and stands last", () => {
+  it("adds a key after the more deeply indented comments at the end of a map", () => {
     const source =
       "server:\n  ha:\n    config: |\n      a\n     # deep\n\n      # deeper\n  # ha's own\nui: 1\n";
     assert.equal(edit(source, ENABLED), source.replace("  # ha's own", "    enabled: true\n  # ha's own"));
   });
 
-  it("leaves an empty line to a text that keeps it, and else below the new key", () => {
+  it("adds a key after a trailing empty line if the block string keeps that line (|+), and otherwise before it", () => {
     const source = (header: string): string => `server:\n  ha:\n    config: ${header}\n      a\n\nui: 1\n`;
     assert.equal(edit(source("|+"), ENABLED), source("|+").replace("\n\nui", "\n\n    enabled: true\nui"));
     assert.equal(edit(source("|"), ENABLED), source("|").replace("\n\nui", "\n    enabled: true\n\nui"));
   });
 
-  it("adds a word to a map in braces, and opens the braces for a text", () => {
+  it("adds a simple value inside a map in braces, and converts the map to block style for a multi-line string", () => {
     const source = "server:\n  ha: {replicas: 1, x: {a: [1]}} # off\nui: 1\n";
     const word = edit(source, ENABLED);
     assert.equal(word, source.replace("}}", "}, enabled: true}"));
@@ -46,7 +46,7 @@ describe("yamlEdit", () => {
     );
   });
 
-  it("leaves anchors, aliases and comments of a map in braces where they belong", () => {
+  it("keeps anchors, aliases and comments when it converts a map in braces to block style", () => {
     const source = "x: &x [1]\nserver:\n  ha: &ha { # off\n    y: *x, # why\n    z: 1\n  }\n";
     const block = "x: &x [1]\nserver:\n  ha: &ha\n    # off\n    y: *x # why\n    z: 1\n";
     assert.equal(
@@ -55,27 +55,27 @@ describe("yamlEdit", () => {
     );
   });
 
-  it("takes an empty list, a null and a key in its long form for a map to fill", () => {
+  it("treats an empty list, a null and an explicit key (?) without a value as an empty map", () => {
     for (const empty of ["ha: []", "ha: null", "? ha\n  :"]) {
       const written = parse(edit(`server:\n  ${empty}\nui: 1\n`, ENABLED)) as unknown;
       assert.deepEqual(written, { server: { ha: { enabled: true } }, ui: 1 }, empty);
     }
   });
 
-  it("begins a file that says nothing yet, and keeps its comments", () => {
+  it("writes into a file that has no values yet, and keeps its comments", () => {
     const written = "server:\n  ha:\n    enabled: true\n";
     for (const lead of ["", "# ours\n", "---\n"]) assert.equal(edit(lead, ENABLED), lead + written);
     assert.equal(edit("{}\n", ENABLED), written);
   });
 
-  it("reads words and merge keys as Kubernetes does", () => {
+  it('changes nothing if the value is already set through "yes" or a merge key, as Kubernetes reads them', () => {
     const source = "server:\n  ha:\n    enabled: yes\n";
     assert.equal(edit(source, ENABLED), source);
     const merged = "x: &x {enabled: true}\nserver:\n  ha: {<<: *x}\n";
     assert.equal(edit(merged, ENABLED), merged);
   });
 
-  it("gives a text that ends the file no line break that Go does not read there", () => {
+  it("adds no final line break to a block string at the very end of a file, because Go's parser adds none", () => {
     const text = (source: string): unknown => (plain(yamlFile(source, "a").documents[0]!) as { a: string }).a;
     assert.equal(text("a: |\n  x"), "x");
     assert.equal(text("a: |+\n  x\n  "), "x\n");
@@ -101,27 +101,27 @@ describe("yamlEdit", () => {
       "a: 1\nserver:\u00A0\n  ha: 1\n",
       /^a\.yaml:2: a no-break space follows the colon/,
     ],
-    "line ends of old Macs": ["a: 1\rb: 2\r", /^a\.yaml:1: the file's lines end as on old Macs/],
-    "line ends of old Macs, below a comment": [
+    "the CR line endings of old Macs": ["a: 1\rb: 2\r", /^a\.yaml:1: the file's lines end as on old Macs/],
+    "the CR line endings of old Macs after a comment": [
       "# mine\ra: 1\rb: 2\r",
       /^a\.yaml:1: the file's lines end as on old Macs/,
     ],
-    "a fence of Markdown": ["a: 1\n```yaml\nb: 2\n```\n", /^a\.yaml:2: this line is Markdown/],
+    "a Markdown code fence": ["a: 1\n```yaml\nb: 2\n```\n", /^a\.yaml:2: this line is Markdown/],
     "a file in JSON": [
       '{"server": {"ui": 1}}\n',
       /^a\.yaml:1: the whole file is in braces, as JSON\. .*yq -P/,
     ],
-    "a word where a map belongs": [
+    "a single value where a map is expected": [
       "x: 1\nserver: on\n",
       /^a\.yaml:2: server is not a map, so server\.ha\.enabled/,
     ],
-    "a tag that would change the value": [
+    "a YAML tag that would change the value's type": [
       "server:\n  ha:\n    enabled: !!str no\n",
       /^a\.yaml:3: server\.ha\.enabled has a tag/,
     ],
   };
   for (const [title, [source, message]] of Object.entries(refused)) {
-    it(`refuses ${title}, by its cause`, () => {
+    it(`refuses ${title}, and names the cause`, () => {
       assert.throws(() => edit(source, ENABLED, CONFIG), { name: "LandRefusal", message });
     });
   }

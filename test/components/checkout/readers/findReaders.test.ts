@@ -67,12 +67,12 @@ function rootOf(cluster: string): object {
   return flux("flux-system", `./clusters/${cluster}`);
 }
 
-describe("the readers of a file, through Kustomize", () => {
-  it("are both overlays if no live object shows which is this cluster's", async () => {
+describe("the search for other installations that read a file through Kustomize", () => {
+  it("reports both overlays if no live object shows which of them belongs to this cluster", async () => {
     await assertUnknown([PRODUCTION_OVERLAY, STAGING_OVERLAY], BOTH);
   });
 
-  it("are the other overlay if the live owner applies one, whose own patches are listed in their order", async () => {
+  it("reports only the other overlay if the live Kustomization applies one of two, and lists this cluster's patches in order", async () => {
     const patches = ["last.yaml", "json.yaml", "../../common.yaml"].map((path) => ({ path }));
     const files = {
       ...BASE,
@@ -98,7 +98,7 @@ describe("the readers of a file, through Kustomize", () => {
     });
   });
 
-  it("give the innermost folder that only this cluster reads as its overlay", async () => {
+  it("takes the innermost folder that only this cluster reads as this cluster's overlay", async () => {
     const files = {
       ...BOTH,
       ...kustomize("apps/overlays/staging", ["openbao"]),
@@ -123,7 +123,7 @@ describe("the readers of a file, through Kustomize", () => {
     { transformers: [path] },
     { replacements: [{ path }] },
   ])
-    it(`include an overlay with ${JSON.stringify(fields)}, although that file does not exist yet`, async () => {
+    it(`reports an overlay with ${JSON.stringify(fields)}, although that file does not exist yet`, async () => {
       const files = {
         ...kustomize("apps/overlays/staging", [path]),
         "apps/overlays/production/Kustomization": [fields],
@@ -131,19 +131,19 @@ describe("the readers of a file, through Kustomize", () => {
       await assertOthers([PRODUCTION_OVERLAY], files, live(OWNER), "apps/base/new.yaml");
     });
 
-  it("show that this cluster does not read another overlay's file", async () => {
+  it("recognises that this cluster does not read a file that belongs to another overlay", async () => {
     const files = { ...BOTH, ...kustomize("apps/overlays/production", ["../../base", "own.yaml"]) };
     const { others, isReadHere } = await readersOf("apps/overlays/production/own.yaml", files, live(OWNER));
     assert.deepEqual({ others, isReadHere }, { others: [PRODUCTION_OVERLAY], isReadHere: false });
   });
 
-  it("include an overlay that builds on this cluster's", async () => {
+  it("reports an overlay that builds on this cluster's overlay", async () => {
     const files = { ...STAGING, ...kustomize("apps/overlays/production", ["../staging"]) };
     await assertOthers([PRODUCTION_OVERLAY], files, live(OWNER));
     await assertOthers([STAGING_OVERLAY], STAGING, live(flux("apps", "apps/base")));
   });
 
-  it("include an overlay that lies beside the base in a folder named components", async () => {
+  it("reports an overlay that is beside the base in a folder named components", async () => {
     const files = {
       ...kustomize("components/bao/base", ["release.yaml"]),
       ...kustomize("components/bao/eu", ["../base"]),
@@ -157,13 +157,13 @@ describe("the readers of a file, through Kustomize", () => {
     );
   });
 
-  it("include the other overlay of a list of all overlays", async () => {
+  it("reports the other overlay even if one kustomization lists all overlays", async () => {
     const files = { ...BOTH, ...kustomize("", ["apps/overlays/staging", "apps/overlays/production"]) };
     await assertOthers([PRODUCTION_OVERLAY], files, live(OWNER));
     await assertUnknown([PRODUCTION_OVERLAY, STAGING_OVERLAY], files);
   });
 
-  it("include an overlay for another namespace that the same owner applies", async () => {
+  it("reports an overlay for another namespace that the same Flux Kustomization applies", async () => {
     const files = {
       ...BASE,
       ...kustomize("apps", ["blue", "green"]),
@@ -174,7 +174,7 @@ describe("the readers of a file, through Kustomize", () => {
     assert.deepEqual([others, ownOverlays[0]], [["the overlay apps/green"], "apps/blue/kustomization.yaml"]);
   });
 
-  it("leave out lists above the overlay, and unused bases and components", async () => {
+  it("ignores kustomizations that only list this cluster's overlay, and unused bases and components", async () => {
     const files = {
       ...STAGING,
       ...kustomize("", ["apps"]),
@@ -187,7 +187,7 @@ describe("the readers of a file, through Kustomize", () => {
     await assertOthers([], files, live(OWNER));
   });
 
-  it("leave out this cluster's other apps that get their variables from the same component", async () => {
+  it("ignores this cluster's other apps that get their variables from the same component", async () => {
     const files = {
       "settings/variables.yaml": [{ kind: "ConfigMap", data: { REPLICAS: "1" } }],
       ...kustomize("settings", ["variables.yaml"], { kind: "Component" }),
@@ -197,7 +197,7 @@ describe("the readers of a file, through Kustomize", () => {
     await assertOthers([], files, live(flux("apps", "apps")), "settings/variables.yaml");
   });
 
-  it("leave out this cluster's other apps that have the same general network policy, but not OpenBao's", async () => {
+  it("ignores another app that shares a general network policy, but reports it if the shared policy is OpenBao's", async () => {
     const filesWith = (name: string): Files => ({
       "policy/policy.yaml": [{ kind: "NetworkPolicy", metadata: { name } }],
       ...kustomize("policy", ["policy.yaml"]),
@@ -209,13 +209,13 @@ describe("the readers of a file, through Kustomize", () => {
     await assertOthers(["the overlay apps/two"], filesWith("openbao"), here, "policy/policy.yaml");
   });
 
-  it("do not rule this cluster out if only its owner is known, and another of its objects may read the file", async () => {
+  it("leaves open whether this cluster reads a file if only the release's own Kustomization is known, and does not read it", async () => {
     const files = { ...STAGING, ...kustomize("clusters/staging", ["variables.yaml"]) };
     const found = await readersOf("clusters/staging/variables.yaml", files, { ...NO_OBJECTS, owner: OWNER });
     assert.deepEqual([found.others, found.isReadHere], [[], undefined]);
   });
 
-  it("are found through links to files and folders", async () => {
+  it("follows symbolic links to files and folders", async () => {
     for (const link of [
       { "apps/overlays/production/linked": { link: "../../base" } },
       { "apps/overlays/production/linked": { link: "../../base/release.yaml" } },
@@ -227,7 +227,7 @@ describe("the readers of a file, through Kustomize", () => {
       );
   });
 
-  it("include another environment's link that no manifest uses, but not a link in the docs", async () => {
+  it("reports another environment's symbolic link even if no manifest uses it, but ignores a link in the docs", async () => {
     const link = { link: "../staging/values.yaml" };
     const file = "envs/staging/values.yaml";
     await assertOthers(
@@ -240,18 +240,18 @@ describe("the readers of a file, through Kustomize", () => {
   });
 });
 
-describe("the readers of a file, through Flux", () => {
+describe("the search for other installations that read a file through Flux", () => {
   const apps = flux("apps", "./apps");
   const samePath = { [FILE]: RELEASE, ...bootstrapped("staging", apps), ...bootstrapped("prod", apps) };
   const inFile = (cluster: string): string => `Kustomization apps (clusters/${cluster}/apps.yaml)`;
 
-  it("do not include the manifest of the live object", async () => {
+  it("does not report the manifest of this cluster's own Kustomization", async () => {
     const files = { ...STAGING, ...bootstrapped("staging", OWNER) };
     for (const here of [live(OWNER, rootOf("staging")), live(OWNER), NO_OBJECTS])
       await assertOthers([], files, here);
   });
 
-  it("do not include a manifest whose path a patch changes from the base to this cluster's overlay", async () => {
+  it("does not report a manifest whose path a patch changes from the base to this cluster's overlay", async () => {
     const files = {
       ...STAGING,
       "clusters/base/apps.yaml": [flux("apps", "apps/base")],
@@ -260,7 +260,7 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([], files, live(OWNER));
   });
 
-  it("name the other cluster's Kustomization with its overlay", async () => {
+  it("reports another cluster's Kustomization together with its overlay", async () => {
     const files = {
       ...BOTH,
       ...bootstrapped("staging", OWNER),
@@ -269,7 +269,7 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([`${inFile("prod")} with ${PRODUCTION_OVERLAY}`], files, live(OWNER));
   });
 
-  it("include another cluster's Kustomization with the same path and no overlay", async () => {
+  it("reports another cluster's Kustomization that has the same path and no overlay", async () => {
     await assertOthers([inFile("prod")], samePath, live(apps, rootOf("staging")));
     assert.equal(
       (await readersOf(FILE, { ...samePath, ...BASE }, live(apps, rootOf("staging")))).ownOverlays[0],
@@ -277,12 +277,12 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("are both of two equal Kustomizations if the live objects fit either", async () => {
+  it("reports both of two identical Kustomizations if the live objects match either of them", async () => {
     await assertUnknown([inFile("prod"), inFile("staging")], samePath, live(apps));
     await assertUnknown([inFile("prod"), inFile("staging")], samePath);
   });
 
-  it("include the only manifest in Git if the live root shows that it is another cluster's", async () => {
+  it("reports the only manifest in Git if the live root Kustomization shows that it belongs to another cluster", async () => {
     await assertOthers(
       [inFile("prod")],
       { [FILE]: RELEASE, ...bootstrapped("prod", apps) },
@@ -290,7 +290,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include another cluster at the top of a chain of Kustomizations", async () => {
+  it("reports another cluster that reaches the file through a chain of Kustomizations", async () => {
     const layer = flux("layer", "layer");
     const files = {
       [FILE]: RELEASE,
@@ -307,7 +307,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include another cluster's overlay that includes the same manifest", async () => {
+  it("reports another cluster's overlay that includes the same Kustomization manifest", async () => {
     const files = {
       [FILE]: RELEASE,
       "clusters/base/apps.yaml": [apps],
@@ -320,7 +320,7 @@ describe("the readers of a file, through Flux", () => {
     await assertUnknown([through("prod"), through("staging")], files, live(apps));
   });
 
-  it("are found in an artifact of a subfolder, whose manifests have placeholders, beside a tenant's artifact", async () => {
+  it("finds the other overlay if the OCI artifact holds a subfolder, its paths have placeholders, and a tenant has another artifact", async () => {
     const artifact = (name: string): object => ({ sourceRef: { kind: "OCIRepository", name } });
     const tenant = flux("tenant", ".", { ...artifact("tenant"), targetNamespace: "tenant" });
     const files = {
@@ -334,7 +334,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include a Kustomization that reads the file through its components", async () => {
+  it("reports a Kustomization that reads the file through its components", async () => {
     const files = {
       ...kustomize("apps/overlays/staging", ["../../../extra/release.yaml"]),
       ...kustomize("extra", ["release.yaml"], { kind: "Component" }),
@@ -343,7 +343,7 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([inFile("prod")], files, live(OWNER), "extra/release.yaml");
   });
 
-  it("include a live Kustomization for another namespace or cluster, but not a parent", async () => {
+  it("reports a live Kustomization for another namespace or cluster, but not a parent Kustomization", async () => {
     const second = ["Kustomization second (in this cluster)"];
     const own = flux("apps", "apps/base");
     await assertOthers(second, BASE, live(own, flux("second", "apps/base", { targetNamespace: "second" })));
@@ -355,7 +355,7 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([], BASE, live(own, flux("parent", "./")));
   });
 
-  it("are named with their namespace if a live one has the name of this release's Kustomization", async () => {
+  it("adds the namespace to a reported Kustomization that has the same name as this release's Kustomization", async () => {
     const namesake = {
       ...flux("apps", "apps/base", { targetNamespace: "second" }),
       metadata: { name: "apps", namespace: "second" },
@@ -367,7 +367,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include a live Kustomization whose variables give the release another namespace", async () => {
+  it("reports a live Kustomization whose variables put the release into another namespace", async () => {
     const into = (name: string): object => flux(name, "apps", { postBuild: { substitute: { NS: name } } });
     const files = { [FILE]: "kind: HelmRelease\nmetadata:\n  namespace: ${NS}\n" };
     await assertOthers(
@@ -377,7 +377,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("leave out a Kustomization whose source is another repository", async () => {
+  it("ignores a Kustomization whose source is another repository", async () => {
     const source = (name: string, url: string): object => ({
       kind: "GitRepository",
       metadata: { name },
@@ -396,7 +396,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include the other overlay if each cluster patches its path into one Kustomization", async () => {
+  it("reports the other overlay if each cluster patches its own path into a shared Kustomization", async () => {
     const tenant = (cluster: string): Files => ({
       ...kustomize(`tenants/${cluster}`, ["../base/sync.yaml"], { patches: [{ patch: "..." }] }),
       ...bootstrapped(cluster, flux("tenants", `tenants/${cluster}`)),
@@ -414,7 +414,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include a second installation in this cluster that only patches set apart", async () => {
+  it("reports a second installation in this cluster that differs only through patches", async () => {
     const patched = (name: string): Files =>
       kustomize(`apps/${name}`, ["../base"], { patches: [{ path: "names.yaml" }] });
     const files = { ...BASE, ...patched("blue"), ...patched("green") };
@@ -431,7 +431,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("do not include the owner's manifest if a kustomization moves it to the only namespace that can be listed", async () => {
+  it("does not report this release's own Kustomization if Kustomize moves it to the only namespace that can be listed", async () => {
     const own = flux("openbao", "apps/base");
     const files = {
       ...BASE,
@@ -442,7 +442,7 @@ describe("the readers of a file, through Flux", () => {
     await assertOthers([], files, live({ ...own, metadata: { name: "openbao", namespace: "openbao" } }));
   });
 
-  it("leave out examples, archives and the folder bootstrap, but not a cluster with such a name", async () => {
+  it("ignores examples, docs, archives and the folder bootstrap, but reports a cluster with such a name", async () => {
     const files = {
       ...STAGING,
       ...bootstrapped("staging", OWNER),
@@ -460,7 +460,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("follow the path of a generated artifact into the folder with the artifact's name", async () => {
+  it("resolves the path of an ExternalArtifact within the folder that has the artifact's name", async () => {
     const from = (name: string, path: string): object =>
       flux(name, path, { sourceRef: { kind: "ExternalArtifact", name } });
     const cluster = (name: string): Files => ({
@@ -479,7 +479,7 @@ describe("the readers of a file, through Flux", () => {
     );
   });
 
-  it("include another cluster's HelmRelease with the same values file", async () => {
+  it("reports another cluster's HelmRelease that uses the same values file", async () => {
     const chart = {
       spec: {
         chart: "./chart",
@@ -502,7 +502,7 @@ describe("the readers of a file, through Flux", () => {
   });
 });
 
-describe("the readers of a file, through Argo CD", () => {
+describe("the search for other installations that read a file through Argo CD", () => {
   const values = "values/common.yaml";
   const own = application("openbao", chartWith([values]));
   const inProd = ["Application openbao-prod (argo/prod.yaml)"];
@@ -514,24 +514,24 @@ describe("the readers of a file, through Argo CD", () => {
   });
 
   for (const [title, source] of Object.entries({
-    "a reference to a source": chartWith([values]),
+    "a reference to another source": chartWith([values]),
     "a relative path": { path: "chart", helm: { valueFiles: [`../${values}`] } },
     "an absolute path": { path: "chart", helm: { valueFiles: [`/${values}`] } },
     "a pattern": chartWith(["values/*.yaml"]),
     "another branch": { path: "chart", targetRevision: "v1", helm: { valueFiles: [`/${values}`] } },
   }))
-    it(`include an Application that has the same values through ${title}`, async () => {
+    it(`reports an Application that uses the same values file through ${title}`, async () => {
       await assertOthers(inProd, withProd(source), live(own), values);
     });
 
-  it("include an Application of the same chart for values.yaml, but not for the other files beside it", async () => {
+  it("reports an Application of the same chart for the chart's values.yaml, but not for other files in the chart's folder", async () => {
     const here = live(application("openbao", { path: "chart", helm: { valueFiles: ["staging.yaml"] } }));
     const files = { ...withProd({ path: "chart" }), "argo/staging.yaml": "" };
     await assertOthers(inProd, files, here, "chart/values.yaml");
     await assertOthers([], files, here, "chart/staging.yaml");
   });
 
-  it("include an Application of a directory only if it recurses and does not exclude the file", async () => {
+  it("reports a directory Application only if it recurses into subfolders and does not exclude the file", async () => {
     const here = live(application("openbao", { path: "apps/base" }));
     const filesWith = (directory: object): Files => ({
       ...withProd({ path: "apps", directory }),
@@ -542,7 +542,7 @@ describe("the readers of a file, through Argo CD", () => {
     await assertOthers([], filesWith({ recurse: true, exclude: "{base/*,other.yaml}" }), here);
   });
 
-  it("leave out an Application of another repository", async () => {
+  it("ignores an Application of another repository", async () => {
     const source = {
       repoURL: "https://git.example.test/team/shop",
       path: "chart",
@@ -551,7 +551,7 @@ describe("the readers of a file, through Argo CD", () => {
     await assertOthers([], withProd(source), live(own), values);
   });
 
-  it("name a live Application for another namespace once, with its manifest if it has one", async () => {
+  it("reports a live Application for another namespace only once, and names its manifest if Git has one", async () => {
     const prod = application("openbao-prod", chartWith([values]), { namespace: "prod" });
     await assertOthers(
       inProd,
@@ -567,13 +567,13 @@ describe("the readers of a file, through Argo CD", () => {
     );
   });
 
-  it("show that a values file is only that of another release in this cluster", async () => {
+  it("recognises that a values file is read only by another release in this cluster", async () => {
     const prod = application("openbao-prod", chartWith(["prod.yaml"]), { namespace: "prod" });
     const { others, isReadHere } = await readersOf("prod.yaml", { "prod.yaml": VALUES }, live(own, prod));
     assert.deepEqual([others, isReadHere], [["Application openbao-prod (in this cluster)"], false]);
   });
 
-  it("show that a values file without values is only that of another release in this cluster", async () => {
+  it("recognises that an empty values file is read only by another release in this cluster", async () => {
     const prod = application("openbao-prod", chartWith(["prod.yaml"]), { namespace: "prod" });
     for (const text of ["", "{}\n", "---\n# Only for production\n{}\n"]) {
       const { others } = await readersOf("prod.yaml", { "prod.yaml": text }, live(own, prod));
@@ -581,7 +581,7 @@ describe("the readers of a file, through Argo CD", () => {
     }
   });
 
-  it("leave out the parents of an app of apps, and other charts with the same global values", async () => {
+  it("ignores the parents in an app of apps, and other charts that share the same global values", async () => {
     const root = application("root", { path: ".", directory: { recurse: true } }, { namespace: "argocd" });
     const shop = application("shop", chartWith([values], "shop"), { namespace: "shop" });
     const files = {
@@ -594,7 +594,7 @@ describe("the readers of a file, through Argo CD", () => {
       await assertOthers([], files, here, values);
   });
 
-  it("include another cluster's parent that applies the Application with the inline values", async () => {
+  it("reports another cluster's parent Application that applies the same Application manifest", async () => {
     const inline = application("openbao", { repoURL: "https://charts.example.test", chart: "openbao" });
     const root = application("root", { path: "argo" }, { namespace: "argocd" });
     const files = { "argo/bao.yaml": [inline], "staging/root.yaml": [root] };
@@ -608,7 +608,7 @@ describe("the readers of a file, through Argo CD", () => {
     );
   });
 
-  it("do not include the live Application's manifest that an overlay patches or a chart renders", async () => {
+  it("does not report the live Application's own manifest if an overlay patches it or a chart renders it", async () => {
     const patched = {
       "argo/bao.yaml": [application("openbao", chartWith([values]), { namespace: "replaced" })],
       ...kustomize("argo", ["bao.yaml"], { patches: [{ patch: "..." }] }),
@@ -640,7 +640,7 @@ describe("the readers of a file, through Argo CD", () => {
       "Git files": { git: { repoURL: URL, files: [{ path: "clusters/**/config.json" }] } },
       matrix: { matrix: { generators: [{ list: { elements: [{ app: "openbao" }] } }, list] } },
     }))
-      it(`share a path without parameters among the Applications of a ${title} generator, and no other`, async () => {
+      it(`reports the other Applications of a ${title} generator for a fixed path, but not for a path with parameters`, async () => {
         const configs = list.list.elements.map((one) => [`clusters/${one.name}/config.json`, [one]]);
         const files = {
           ...setOf(generator, [values, "values/{{ .name }}.yaml"]),
@@ -651,7 +651,7 @@ describe("the readers of a file, through Argo CD", () => {
         await assertOthers([], files, here, "values/staging.yaml");
       });
 
-    it("take a clusters generator for a possible reader of a path without parameters", async () => {
+    it("assumes that a clusters generator has other Applications that read a fixed path, but not a path with parameters", async () => {
       const files = setOf({ clusters: {} }, [values, "values/{{name}}.yaml"]);
       const here = staging([values, "values/staging.yaml"]);
       const expected = ["the other Applications of ApplicationSet fleet (set.yaml)"];
@@ -660,7 +660,7 @@ describe("the readers of a file, through Argo CD", () => {
       await assertOthers([], files, here, "values/staging.yaml");
     });
 
-    it("are only the live Applications of a clusters generator that runs in this cluster", async () => {
+    it("reports only the Applications that really exist if the clusters generator runs in this cluster", async () => {
       const generated = (name: string, destination?: object): object => ({
         ...application(name, chartWith([values]), destination),
         metadata: { name, namespace: "argocd", ownerReferences: [{ kind: "ApplicationSet", name: "fleet" }] },
@@ -675,7 +675,7 @@ describe("the readers of a file, through Argo CD", () => {
       assert.match((await readersOf(values, withCopy, live(local))).others.join(), /prod\/set\.yaml/);
     });
 
-    it("still find sharing if the names of the Applications cannot be rendered", async () => {
+    it("still reports a shared file if the names of the Applications cannot be rendered", async () => {
       const files = setOf(list, [values], "{{ .name | lower }}");
       await assertOthers(
         ["the other Applications of ApplicationSet fleet (set.yaml)"],
@@ -685,7 +685,7 @@ describe("the readers of a file, through Argo CD", () => {
       );
     });
 
-    it("share nothing among one Application for each app's folder, but a base among one for each overlay", async () => {
+    it("reports nothing if each app's folder gets an Application, but reports a shared base if each overlay gets one", async () => {
       const template = application(
         "{{path.basename}}",
         { path: "{{.path.path}}" },
@@ -710,11 +710,11 @@ describe("the readers of a file, through Argo CD", () => {
   });
 });
 
-describe("the search for readers", () => {
+describe("the search for other installations that read a file", () => {
   const git = (folder: string, ...args: string[]): string =>
     execFileSync("git", ["-C", folder, ...args], { encoding: "utf8" });
 
-  it("reads the commit and not the working tree, with paths from a checkout in a subfolder", async () => {
+  it("reads the commit and not the working tree, and gives paths relative to a checkout in a subfolder", async () => {
     const checkout = join(
       repository({ ...BOTH, "clusters/prod.yaml": [flux("apps", "apps/overlays/production")] }),
       "apps",
@@ -762,7 +762,7 @@ describe("the search for readers", () => {
     );
   });
 
-  it("ends although each of 40 levels doubles the names of the resources", async () => {
+  it("terminates even if each of 40 nested kustomizations doubles the number of name prefixes", async () => {
     const levels = Array.from({ length: 40 }, (_, level) =>
       ["a", "b"].map((name) =>
         kustomize(
@@ -780,7 +780,7 @@ describe("the search for readers", () => {
     assert.ok(others.length > 0);
   });
 
-  it("recognises this repository by the clone's remote, also if that is a fork", async () => {
+  it("recognises this repository by the clone's remote, even if the remote is a fork", async () => {
     const shop = application(
       "shop",
       { repoURL: "https://git.example.test/team/shop", path: "apps/base" },
@@ -799,7 +799,7 @@ describe("the search for readers", () => {
     assert.deepEqual(found?.others, ["Application one (argo.yaml)", "Application two (argo.yaml)"]);
   });
 
-  it("cleans names for the terminal", async () => {
+  it("replaces terminal control characters in the names that it reports", async () => {
     const files = { ...STAGING, ...kustomize("apps/overlays/\u001b[2J", ["../../base"]) };
     await assertOthers(["the overlay apps/overlays/?[2J"], files, live(OWNER));
   });

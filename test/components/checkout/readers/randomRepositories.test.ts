@@ -15,7 +15,10 @@ import {
 import { itInShares } from "../../../support/propertyRuns";
 
 const layouts = fc.record({
-  /** Each layer includes the one before it, and maybe an earlier one, which makes a diamond. */
+  /**
+   * Each layer includes the previous layer, and may also include an earlier one, so that two paths lead to
+   * it.
+   */
   layers: fc.array(
     fc.record({
       parent: fc.constantFrom("bases", "apps", "infrastructure/controllers"),
@@ -72,8 +75,8 @@ function oneCluster(layout: Layout): { files: Files; file: string; folders: stri
   return { files, file, folders, here };
 }
 
-describe("the readers of a file in random repositories", () => {
-  itInShares("are none with one cluster, and include a second overlay once it is added", 100, (runs) =>
+describe("the search for other installations that read a file, in random repositories", () => {
+  itInShares("reports nothing with one cluster, and reports a second overlay once it is added", 100, (runs) =>
     fc.assert(
       fc.asyncProperty(layouts, async (layout) => {
         const { files, file, folders, here } = oneCluster(layout);
