@@ -3,7 +3,7 @@ import { screenLog } from "../../../components/cli/commandContext";
 import { PLACE } from "../../support/printed";
 
 describe("a command's request for key shares", () => {
-  it("is shown once, also if the server already has a share", () => {
+  it("is shown only once and followed by the count of shares, even if the server has already received a share", () => {
     const shown: string[] = [];
     const log = screenLog(PLACE, (text) => shown.push(text));
     for (const received of [1, 2])

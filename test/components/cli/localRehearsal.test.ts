@@ -6,19 +6,19 @@ import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 import { Interrupted } from "../../../components/cli/terminal";
 
-describe("the cluster of a rehearsal on this machine", () => {
+describe("the kind of cluster that is chosen for a rehearsal on this machine", () => {
   keepEnvironment("PATH");
 
   const MACHINES = [
     ["kind and a running Docker", { kind: 0, docker: 0 }, false, "kind"],
-    ["a Docker client without an engine", { kind: 0, docker: 1 }, false, undefined],
+    ["a Docker client without a running engine", { kind: 0, docker: 1 }, false, undefined],
     ["Docker without kind", { docker: 0 }, false, undefined],
     ["root on Debian with Go", { "apt-get": 0, go: 0 }, true, "built"],
     ["root on Debian without Go", { "apt-get": 0 }, true, undefined],
-    ["another user on Debian with Go", { "apt-get": 0, go: 0 }, false, undefined],
+    ["a user other than root on Debian with Go", { "apt-get": 0, go: 0 }, false, undefined],
   ] as const;
   for (const [machine, exitCodes, isRoot, expected] of MACHINES)
-    it(`is ${expected} for ${machine}`, () => {
+    it(`is ${expected === undefined ? "none" : `"${expected}"`} for ${machine}`, () => {
       const bin = (process.env["PATH"] = tempFolder("bin"));
       for (const [name, code] of Object.entries(exitCodes))
         writeFileSync(join(bin, name), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });
@@ -33,13 +33,13 @@ describe("the rehearsal that the stage command starts", () => {
     return rehearseLike("prod", executable);
   }
 
-  it("imitates the stack, and passes only with exit code 0", async () => {
+  it("runs as rehearse --like STACK, and counts as passed only if it exits with 0", async () => {
     const script = 'process.exit(Number(process.argv.slice(2).join(" ") !== "rehearse --like prod"))';
     assert.equal(await rehearseWith(script), true);
     assert.equal(await rehearseWith("process.exit(1)"), false);
     assert.equal(await rehearseWith('process.kill(process.pid, "SIGKILL")'), false);
   });
 
-  it("ends the command if it was interrupted", () =>
+  it("also interrupts the stage command if the user interrupts the rehearsal", () =>
     assert.rejects(rehearseWith("process.exit(130)"), Interrupted));
 });

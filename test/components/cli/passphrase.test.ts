@@ -22,7 +22,7 @@ describe("the passphrase of npm run stage", () => {
   });
   afterEach(() => rmSync(fixture.folder, { recursive: true }));
 
-  it("is asked for once, and given to both commands of Pulumi, not to this process", async () => {
+  it("is asked for once and passed to Pulumi's preview and update, but is not exported in this process", async () => {
     const stack = "organization/openbao-migration/prod";
     assert.equal(await runStage({ ...WANTED, stack }, fixture), 0);
     assert.equal(fixture.asked, 1);
@@ -36,7 +36,7 @@ describe("the passphrase of npm run stage", () => {
     assert.deepEqual(fixture.passphrases, ["", ""]);
   });
 
-  it("is not asked for where it is exported, or where the stack has none", async () => {
+  it("is not asked for if it is exported, or if the stack has no passphrase", async () => {
     for (const name of ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"]) {
       process.env[name] = "x";
       assert.equal(await runStage(WANTED, fixture), 0);
@@ -47,7 +47,7 @@ describe("the passphrase of npm run stage", () => {
     assert.equal(fixture.asked, 0);
   });
 
-  it("stops at once where nobody can type it, and says what to export", async () => {
+  it("stops the command before Pulumi starts if nobody can type it, and the message says which variable to export", async () => {
     fixture.typed = undefined;
     await assert.rejects(
       runStage(WANTED, fixture),
@@ -72,12 +72,12 @@ describe("the passphrase of a stack that Pulumi has created", () => {
     return file;
   }
 
-  it("is accepted if it is right", async () =>
+  it("is accepted if the user types the right one", async () =>
     assert.deepEqual(await passphraseFor("prod", terminal, {}), {
       PULUMI_CONFIG_PASSPHRASE: "correct horse",
     }));
 
-  it("is refused after one question if it is wrong, and is not repeated", async () => {
+  it("is refused after one attempt if it is wrong, and the message does not quote it", async () => {
     terminal.typed = "CANARY";
     await assert.rejects(
       passphraseFor("prod", terminal, {}),
@@ -88,7 +88,7 @@ describe("the passphrase of a stack that Pulumi has created", () => {
     assert.equal(terminal.asked, 1);
   });
 
-  it("is not asked for if init has saved it, and an exported one wins", async () => {
+  it("is not asked for if init has saved it, and an exported passphrase takes precedence over the saved one", async () => {
     const file = save("correct horse");
     assert.deepEqual(await passphraseFor("org/project/prod", terminal, {}), {
       PULUMI_CONFIG_PASSPHRASE_FILE: file,
@@ -98,7 +98,7 @@ describe("the passphrase of a stack that Pulumi has created", () => {
     assert.equal(terminal.asked, 0);
   });
 
-  it("names the saved file if that has another passphrase", async () => {
+  it("is refused with the name of the saved file if that file has a different passphrase", async () => {
     save("an earlier one");
     await assert.rejects(passphraseFor("prod", terminal, {}), /\.pulumi-passphrases\/prod does not contain/);
   });

@@ -54,14 +54,14 @@ function project(): GitFolder {
   return folder;
 }
 
-describe("git add -A after a command", function () {
+describe("the protection of sensitive files from Git", function () {
   this.timeout(120_000);
 
   for (const args of [
     ["status", "prod"],
     ["snapshot", "prod", "daily"],
   ])
-    it(`takes no sensitive file after ${args[0]}, even if the config is invalid and the command fails`, () => {
+    it(`keeps git add -A from adding a sensitive file after ${args[0]}, even if the config is invalid and the command fails`, () => {
       const folder = project();
       folder.commit();
       for (const name of EARLIER) folder.put(`project/${name}`);
@@ -74,7 +74,7 @@ describe("git add -A after a command", function () {
       assert.deepEqual(folder.added(), ["project/seal.hcl", "project/values.yaml"]);
     });
 
-  it("takes no backup if a .gitignore existed before init", () => {
+  it("makes Git ignore the backup even if a .gitignore existed before init", () => {
     const folder = new GitFolder();
     folder.put("project/.gitignore");
     run(folder, "init");
@@ -83,14 +83,14 @@ describe("git add -A after a command", function () {
     assert.deepEqual(folder.added(), []);
   });
 
-  it("is preceded by a warning if Git tracks the key file", () => {
+  it("warns if Git already tracks the key file", () => {
     const folder = project();
     folder.put("project/init.txt");
     folder.commit();
     assert.match(run(folder, "status", "prod"), /Git tracks ".*init\.txt"/);
   });
 
-  it("finds the project of another program unchanged", () => {
+  it("writes nothing into the folder of another Pulumi program", () => {
     const folder = new GitFolder();
     folder.put("project/Pulumi.prod.yaml", "config: { 'other:key': a }");
     folder.put("project/a.snap");

@@ -18,15 +18,15 @@ async function advice(kept?: object, values: Record<string, unknown> = {}, fixtu
   return rehearsalAdvice(folder, config, await readStatus(config, fixture.access, "prod"));
 }
 
-describe("what status says about the rehearsal", () => {
+describe("the advice of status about the rehearsal", () => {
   const plan = () => ({ ...PLAN, program: programDigest() });
 
-  it("is the one command, until the folder has evidence", async () => {
+  it("is the command rehearse, until the project folder has valid rehearsal evidence", async () => {
     assert.deepEqual((await advice())?.commands, [{ tool: "own", verb: "rehearse", args: [] }]);
     assert.equal(await advice(evidence(RECENT, plan())), undefined);
   });
 
-  it("says why the evidence in the folder does not count", async () => {
+  it("says why existing evidence does not count: it is too old, from another version, or lacks a stage", async () => {
     assert.match((await advice(evidence("2026-11-01T00:00:00.000Z", plan())))!.text, /more than 168 h old/);
     assert.match((await advice(evidence(RECENT)))!.text, /^The last rehearsal used another version/);
     assert.match(
@@ -35,7 +35,7 @@ describe("what status says about the rehearsal", () => {
     );
   });
 
-  it("is nothing for a rehearsal, a waiver, a move that has other evidence, and during an outage", async () => {
+  it("is left out for a rehearsal's own stack, with a waiver, after stage backup has passed, and during an outage", async () => {
     const waivers = [{ check: "rehearsal-evidence", reason: "one cluster", expires: "2026-11-24" }];
     assert.equal(await advice(undefined, { rehearsal: { throwAway: true } }), undefined);
     assert.equal(await advice(undefined, { waivers }), undefined);

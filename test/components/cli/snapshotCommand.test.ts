@@ -9,7 +9,7 @@ describe("the command snapshot", () => {
   afterEach(() => process.chdir(start));
 
   for (const key of ["keyFile", "keySecret", "tokenFile", "tls", "unseal"])
-    it(`does not fall back to the default of ${key}`, async () => {
+    it(`fails, instead of using the default, if the config key ${key} is encrypted`, async () => {
       process.chdir(tempFolder("snapshot"));
       const config = {
         "openbao-migration:context": "no-such-context",

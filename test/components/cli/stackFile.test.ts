@@ -10,19 +10,19 @@ describe("the config keys that a command needs", () => {
     return stackConfig(folder, "prod", ["keyFile", "keySecret", "unseal"]);
   };
 
-  it("never fall back to their defaults", () => {
+  it("cause an error, instead of falling back to their defaults, if they are encrypted or invalid", () => {
     assert.throws(() => read("keyFile: { secure: v1 }"), /keyFile as an encrypted secret/);
     assert.throws(() => read("keySecret: { name: { secure: v1 } }"), /keySecret as an encrypted secret/);
     assert.throws(() => read("unseal: peple"), /unseal is .*; expected/);
   });
 
-  it("are read although another key is encrypted or missing", () => {
+  it("are read even if a key that the command does not need is encrypted or missing", () => {
     assert.equal(read("tokenFile: { secure: v1 }").unseal, "secret");
     assert.equal(read("unseal: people").unseal, "people");
   });
 });
 
-describe("the server that a stack's file names", () => {
+describe("the server's namespace in a stack's file", () => {
   const folder = tempFolder("stack-file");
   const read = (text: string) => {
     writeFileSync(stackFile(folder, "prod"), text);
@@ -31,11 +31,11 @@ describe("the server that a stack's file names", () => {
   const START = "config:\n  openbao-migration:stage: land\n";
 
   for (const [form, text] of Object.entries({
-    "CR as the line end": "# prod\rconfig:\r  openbao-migration:namespace: vault\r",
-    "a key without the prefix": `${START}  namespace: vault\n`,
-    "a merge key": `${START}  <<: { "openbao-migration:namespace": vault }\n`,
+    "CR line endings": "# prod\rconfig:\r  openbao-migration:namespace: vault\r",
+    "a key without the project's prefix": `${START}  namespace: vault\n`,
+    "a YAML merge key": `${START}  <<: { "openbao-migration:namespace": vault }\n`,
   }))
-    it(`is read with ${form}`, () => assert.equal(read(text), "vault"));
+    it(`is read from a file with ${form}`, () => assert.equal(read(text), "vault"));
 
   for (const [text, message] of [
     ["", /names no server/],
@@ -44,5 +44,6 @@ describe("the server that a stack's file names", () => {
     [`${START}openbao-migration:namespace: vault\n`, /outside of "config:"/],
     [`${START}  openbao-migration:namspace: vault\n`, /unknown key openbao-migration:namspace/],
   ] as const)
-    it(`is not the default one for ${JSON.stringify(text)}`, () => assert.throws(() => read(text), message));
+    it(`causes an error, instead of falling back to the default, in the file ${JSON.stringify(text)}`, () =>
+      assert.throws(() => read(text), message));
 });

@@ -38,7 +38,7 @@ async function statusIn(fixture: GateFixture, values: Record<string, unknown> = 
 }
 
 describe("npm run status", () => {
-  it("names the target and the next command, and writes nothing", async () => {
+  it("names the server and the next command, writes nothing, and reads no Secret", async () => {
     const fixture = standaloneFixture();
     const { lines, clients } = await statusIn(fixture, { stage: "network" });
     assert.deepEqual([lines[0], lines.at(-1)], ["eu / openbao / openbao", "  npm run stage -- prod verify"]);
@@ -53,7 +53,7 @@ describe("npm run status", () => {
     assert.equal((await statusIn(standaloneFixture())).programVersion, programVersion());
   });
 
-  it("names one command for all stages up to verify", async () => {
+  it("advises one command for all remaining stages up to verify", async () => {
     const { next, wayBack } = await statusIn(withJournal(standaloneFixture(), UNTIL_BACKUP), {
       stage: "backup",
     });
@@ -61,7 +61,7 @@ describe("npm run status", () => {
     assert.equal(wayBack, undefined);
   });
 
-  it("says since when a sealed server has not served, who is waited for, and both ways on", async () => {
+  it("shows for a sealed server in the cutover when the outage began, and how to unseal, continue or roll back", async () => {
     const { lines, stages, next, wayBack } = await statusIn(sealedInCutover(), PEOPLE);
     assert.equal(lines[1], "OpenBao is NOT available, since 08:05:00 UTC (55 min): openbao-0 is sealed.");
     assert.equal(stages[2]?.state, "interrupted");
@@ -80,11 +80,11 @@ describe("npm run status", () => {
     assert.match((await statusAfter(["stop", "refused"], ["stop", "act"])).text, /cutover INTERRUPTED/);
   });
 
-  it("asks nobody for a key that the next run takes from the Secret", async () => {
+  it("does not ask anybody to unseal if the next run takes the key from the Secret", async () => {
     assert.equal((await statusIn(sealedInCutover(), { stage: "cutover" })).waitsFor, undefined);
   });
 
-  it("never asks people to unseal the file storage once it was stopped", async () => {
+  it("never asks key holders to unseal a server on file storage after the cutover has stopped it", async () => {
     const { clients, waitsFor } = await statusIn(
       withJournal(sealed(standaloneFixture()), UNTIL_STOP),
       PEOPLE,
@@ -92,11 +92,11 @@ describe("npm run status", () => {
     assert.deepEqual([clients.served, waitsFor], [false, undefined]);
   });
 
-  it("never asks people to unseal Raft once the config asks for a rollback", async () => {
+  it("never asks key holders to unseal Raft once the config asks for a rollback that discards the writes", async () => {
     assert.equal((await statusIn(sealedInCutover(), { ...PEOPLE, rollback: true })).waitsFor, undefined);
   });
 
-  it("names the way that keeps the writes as soon as people may have unsealed Raft", async () => {
+  it("offers the rollback that keeps the writes as soon as key holders may have unsealed Raft", async () => {
     const fixture = withJournal(standaloneFixture(), UNTIL_UNSEAL);
     fixture.servers["openbao-0"]!.seal["storage_type"] = "raft";
     assert.match((await statusIn(fixture, PEOPLE)).wayBack?.text ?? "", /keep every write/);
@@ -112,7 +112,7 @@ describe("npm run status", () => {
     assert.deepEqual(wayBack?.commands, []);
   });
 
-  it("asks people to unseal Raft for a way back that keeps the writes", async () => {
+  it("asks key holders to unseal Raft for a rollback that keeps the writes", async () => {
     const { lines, next } = await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "keep-writes" });
     assert.ok(lines.includes(UNSEAL));
     assert.deepEqual(next.commands, ["npm run rollback -- prod"]);
@@ -127,7 +127,7 @@ describe("npm run status", () => {
     );
   });
 
-  it("says that nobody leads, and which servers to unseal", async () => {
+  it("says that there is no Raft leader, and which servers to unseal, if two of three are sealed", async () => {
     const fixture = sealed(sealed(landed(), "openbao-0"), "openbao-1");
     const { clients, waitsFor } = await statusIn(fixture, { stage: "land" });
     assert.match(clients.why ?? "", /^there is no Raft leader/);
@@ -137,7 +137,7 @@ describe("npm run status", () => {
     );
   });
 
-  it("does not call it served when the old file storage answers after the landing", async () => {
+  it("reports clients as not served, and warns of outdated data, if the old file storage answers after stage land", async () => {
     const fixture = landed();
     fixture.servers["openbao-0"]!.seal["storage_type"] = "file";
     fixture.patch(`${NS}/configmaps/openbao-config`, {
@@ -149,7 +149,7 @@ describe("npm run status", () => {
     assert.match(diagnosis.fix, /^Revert the change of HelmRelease/);
   });
 
-  it("names a run that is at work elsewhere, and offers no second one", async () => {
+  it("names a run that is active on another machine, and does not advise starting a second run", async () => {
     const fixture = sealedInCutover();
     const spec = { holderIdentity: "ci@runner/7-1", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
     fixture.kube.put(LEASE, { spec });
@@ -158,7 +158,7 @@ describe("npm run status", () => {
     assert.doesNotMatch(text, /npm run stage/);
   });
 
-  it("does not guess where a ready pod or the API server gives no answer", async () => {
+  it("reports the availability as unknown if a ready pod or the API server does not answer", async () => {
     const silent = standaloneFixture();
     silent.servers["openbao-0"]!.up = false;
     assert.equal((await statusIn(silent)).clients.served, null);
@@ -168,7 +168,7 @@ describe("npm run status", () => {
     assert.deepEqual([clients.served, stages], [null, []]);
   });
 
-  it("begins again at the first stage after a rollback", async () => {
+  it("advises the stage command again after a finished rollback", async () => {
     const fixture = withJournal(standaloneFixture(), [
       ...UNTIL_UNSEAL,
       ["rollback-resume", "done"],
@@ -178,14 +178,14 @@ describe("npm run status", () => {
     assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
   });
 
-  it("does not call a landed move complete while no client is served", async () => {
+  it("does not call a landed migration complete while there is no leader", async () => {
     const fixture = landed();
     for (const server of Object.values(fixture.servers)) server.health = 429;
     const { diagnosis, next } = await statusIn(fixture, { stage: "land" });
     assert.deepEqual([diagnosis.state, next.commands], ["no-leader", ["npm run status -- prod"]]);
   });
 
-  it("ends a landed move with its report, and no way back", async () => {
+  it("advises the report and offers no rollback for a landed migration, in lines of at most 80 characters", async () => {
     const { next, wayBack, lines } = await statusIn(landed(), { stage: "land" });
     assert.deepEqual([next.commands, wayBack?.commands], [["npm run report -- prod"], []]);
     assert.deepEqual(
@@ -194,7 +194,7 @@ describe("npm run status", () => {
     );
   });
 
-  it("does not call a landed move complete until the nodes of a raised replica count are added and verified", async () => {
+  it("does not call a landed migration complete until the nodes of a raised replica count are added and verified", async () => {
     const statusAfter = async (...more: Parameters<typeof withJournal>[1]) => {
       const { stages, next } = await statusIn(withJournal(landed(), [...landedWith(1), ...more]), {
         stage: "land",
@@ -224,7 +224,7 @@ describe("npm run status", () => {
     });
   });
 
-  it("shows what the cluster says as text", async () => {
+  it("replaces terminal control characters in text from the cluster and the config", async () => {
     const fixture = standaloneFixture();
     fixture.servers["openbao-0"]!.seal["version"] = "2\u001b[2J\n";
     assert.match(
@@ -233,7 +233,7 @@ describe("npm run status", () => {
     );
   });
 
-  describe("as a command", () => {
+  describe("as a process", () => {
     function status(config: string | undefined, ...words: string[]) {
       const cwd = tempFolder("status");
       if (config !== undefined) writeFileSync(join(cwd, "Pulumi.prod.yaml"), config);
@@ -242,18 +242,18 @@ describe("npm run status", () => {
       return spawnSync(process.execPath, args, { cwd, env, encoding: "utf8" });
     }
 
-    it("ends with 1 and says so in its JSON where there is no cluster", () => {
+    it("exits with 1, and reports the availability as null in its JSON, if there is no cluster", () => {
       const run = status("config:\n  openbao-migration:stage: backup\n", "prod", "--json");
       assert.deepEqual([run.status, JSON.parse(run.stdout).clients.served], [1, null]);
     });
 
-    it("ends without an error if the reader of its output has gone", async () => {
+    it("exits without an error if its output pipe is closed", async () => {
       const child = spawn(process.execPath, [join(PROJECT_ROOT, "package/cli.cjs"), "status", "--help"]);
       child.stdout.destroy();
       assert.deepEqual(await once(child, "exit"), [0, null]);
     });
 
-    it("looks at no other server in place of one that the file does not name clearly", () => {
+    it("fails, instead of showing a default server, if the stack's file is missing or its target is invalid or encrypted", () => {
       assert.match(status(undefined, "prod").stderr, /^There is no Pulumi.prod.yaml/);
       assert.match(
         status("config:\n  openbao-migration:namespace: Not_One\n", "prod").stderr,

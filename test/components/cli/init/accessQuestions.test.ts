@@ -20,7 +20,7 @@ describe("init's question about a key file", () => {
     assert.ok(!user.screen.join().includes(KEY));
   });
 
-  it("leaves the unsealing to key holders after Enter", async () =>
+  it("leaves the unsealing to key holders if the user only presses Enter", async () =>
     assert.deepEqual(await askForKeyFile(serverWith("shamir"), {}, answering("")), {}));
 
   it("is not asked with auto-unseal, or with --unseal people", async () => {

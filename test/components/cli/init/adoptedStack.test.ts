@@ -51,7 +51,7 @@ function stopped(entries = UNTIL_STOP, tuning = ""): GateFixture {
 const find = ({ kube, access }: GateFixture) =>
   discover(kube, "eu", { namespace: "openbao", release: "openbao" }, (_, read) => read(access));
 
-/** @param first the first operator's config, if their release has stored it */
+/** @param first the first operator's config, if their release of the program has stored it in the cluster */
 async function adopt(fixture: GateFixture, first?: Record<string, unknown>, trustsSettings = false) {
   if (first !== undefined) await storeSettings(fixture.kube, configOf(first), undefined, false);
   const writes = fixture.kube.writes.length;
@@ -66,7 +66,7 @@ async function adopt(fixture: GateFixture, first?: Record<string, unknown>, trus
   return { ...result.config, text, next };
 }
 
-describe("init with a migration that has begun", () => {
+describe("init with a migration that another operator has begun", () => {
   for (const delivery of DELIVERIES)
     it(`adopts the stored settings with delivery ${delivery}`, async () => {
       const first = {
@@ -80,7 +80,7 @@ describe("init with a migration that has begun", () => {
       assert.deepEqual([adopted.stage, adopted.backup?.file], ["cutover", undefined]);
     });
 
-  it("adopts an image, a waiver or an excuse only with the user's consent", async () => {
+  it("adopts a stored Job image, waiver or inventory.volatile only with the user's consent", async () => {
     const waivers = [
       { check: "rehearsal-evidence", reason: "somebody else has written this", expires: "2026-11-25" },
     ];
@@ -111,7 +111,7 @@ describe("init with a migration that has begun", () => {
       assert.deepEqual(settingsSchema.parse(await adopt(stopped(), first, true)), settings);
     });
 
-  it("withholds only the field that needs consent, and uncommenting its key does not give that consent", async () => {
+  it("comments out only the nested field that needs consent, which stays commented out when its parent key is uncommented", async () => {
     const { snapshot, text } = await adopt(stopped(), {
       carry: "restore",
       snapshot: { file: "a.snap", from: "file", maxAgeHours: 900 },
@@ -138,7 +138,7 @@ describe("init with a migration that has begun", () => {
     assert.deepEqual((await adopt(stopped(), { helmRelease }, true)).helmRelease, { dependency: "bao" });
   });
 
-  it("asks key holders if the first operator had a key file", async () => {
+  it("configures unsealing by key holders if the first operator had a key file", async () => {
     const { unseal, keyFile } = await adopt(stopped(), { keyFile: "/home/ann/keys" });
     assert.deepEqual([unseal, keyFile], ["people", undefined]);
   });
@@ -150,19 +150,19 @@ describe("init with a migration that has begun", () => {
   });
 
   for (const state of ["missing", "running", "sealed"] as const)
-    it(`prints only the command unseal if the cluster does the rest (${state})`, async () => {
+    it(`prints only the command unseal if the cutover continues in the cluster without the program (server ${state})`, async () => {
       const { next } = await adopt(unwatchedCutover(state));
       assert.deepEqual(next.match(/^ {2}.*/gm), ["  npm run unseal -- prod"]);
     });
 
-  it("prints the command that finishes a rollback, up to its last step", async () => {
+  it("prints the rollback command for as long as the last step of an interrupted rollback is not done", async () => {
     const ended: Entries = [...IN_ROLLBACK, ["rollback-resume", "done"]];
     for (const entries of [IN_ROLLBACK, ended])
       assert.match((await adopt(stopped(entries))).next, /rollback -- prod$/);
     assert.equal((await find(stopped([...ended, ["rollback-flux", "done"]]))).migration, undefined);
   });
 
-  it("derives the settings from the Raft config, which is newer than the recorded plan", async () => {
+  it("derives the settings from the live Raft config if it differs from the older plan in the journal", async () => {
     const plan = {
       carry: "migrate, delivered by another tool",
       replicas: "3",
@@ -176,12 +176,12 @@ describe("init with a migration that has begun", () => {
     assert.deepEqual([carry, delivery, replicas, performanceMultiplier], ["migrate", "external", 5, 2]);
   });
 
-  it("keeps a single node, although its Raft config names three", async () => {
+  it("keeps the recorded replicas: 1, although the Raft config has three retry_join blocks", async () => {
     const entries: Entries = [...UNTIL_STOP, ["passed-backup", "done", { plan: { replicas: "1" } }]];
     assert.equal((await adopt(stopped(entries, JOIN.repeat(3)))).replicas, 1);
   });
 
-  it("derives from the pause record how an Argo CD Application is migrated", async () => {
+  it("derives from the pause record whether an Argo CD Application is migrated with delivery argocd or external", async () => {
     for (const [annotations, delivery] of [
       [{}, "external"],
       [{ [SYNC_STATE]: "done" }, "argocd"],
@@ -192,7 +192,7 @@ describe("init with a migration that has begun", () => {
     }
   });
 
-  it("adopts a landed migration, and repeats no backup", async () => {
+  it("adopts a landed migration at stage land, and configures no new backup", async () => {
     const { stage, carry, replicas, backup } = await adopt(stopped(landedWith(5)));
     assert.deepEqual([stage, carry, replicas, backup], ["land", "migrate", 5, undefined]);
   });
@@ -203,14 +203,14 @@ describe("init with a migration that has begun", () => {
     assert.equal((await find(fixture)).migration, undefined);
   });
 
-  it("does not guess if the journal cannot be read", async () => {
+  it("fails instead of guessing if the journal cannot be read", async () => {
     const fixture = stopped();
     fixture.kube.fail("get", /journal$/, 403, "Forbidden");
     await assert.rejects(find(fixture), /Forbidden/);
   });
 
   for (const lineBreak of ["\n", "\r", "\u0085", "\u2028"])
-    it(`keeps a stored text with the line break ${encodeURI(lineBreak)} as text`, async () => {
+    it(`does not let a stored string with the line break ${encodeURI(lineBreak)} inject a key into the stack file`, async () => {
       const line = `a${lineBreak}  openbao-migration:rollback: true`;
       const git = { checkout: ".", helmRelease: line.replace(/[\n\r]/, "") };
       const { inventory, rollback, text } = await adopt(
@@ -223,7 +223,7 @@ describe("init with a migration that has begun", () => {
       assert.doesNotMatch(text, /[\r\u0085\u2028]/);
     });
 
-  it("shows every adopted setting in full, and points out the image", () => {
+  it("shows every adopted setting in full, and asks the user to check jobImage", () => {
     const volatile = [...Array.from({ length: 200 }, (_, n) => `secret/${n}`), "the-last"];
     const settings = { ...settingsSchema.parse({ tls: { caSecret: "their-ca" } }), jobImage: "theirs" };
     const inventory = { ...settings.inventory, volatile };
@@ -231,7 +231,7 @@ describe("init with a migration that has begun", () => {
     for (const part of [/the-last/, /their-ca/, /CHECK jobImage/]) assert.match(text, part);
   });
 
-  it("lists only the parts of a setting that somebody has chosen, by their config keys", () => {
+  it("lists only the fields of a nested setting that somebody has chosen, by their config keys", () => {
     const settings = settingsSchema.parse({
       rehearsal: { stack: "organization/openbao-migration/dev", maxAgeHours: 9 },
     });
@@ -239,7 +239,7 @@ describe("init with a migration that has begun", () => {
     assert.deepEqual(listed, ["  rehearsal.maxAgeHours: 9"]);
   });
 
-  it("does not list the stored way of unsealing, which a key file on this machine overrides", () => {
+  it("does not list the stored setting unseal, because a key file on this machine overrides it", () => {
     const settings = settingsSchema.parse({ unseal: "people", replicas: 5 });
     assert.deepEqual(adoptionLines({ history: [], settings }).slice(-2), [
       "These settings of the migration differ from the defaults:",
@@ -247,7 +247,7 @@ describe("init with a migration that has begun", () => {
     ]);
   });
 
-  it("does not adopt a neighbour's journal for a server on file storage", async () => {
+  it("does not adopt the namespace's journal for a server on file storage if the namespace has a second server", async () => {
     const fixture = withJournal(standaloneFixture(), landedWith(3));
     assert.notEqual((await find(fixture)).migration, undefined);
     const template = {

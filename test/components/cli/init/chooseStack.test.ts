@@ -10,13 +10,13 @@ describe("the name of a new stack", () => {
   let folder: string;
   beforeEach(() => writeProjectFiles((folder = tempFolder("init"))));
 
-  it("is not asked for while the wanted one is free", async () => {
+  it("is not asked for if the requested name is free", async () => {
     const user = answering();
     assert.equal(await chooseStackName("prod", { folder, inBackend: ["other"] }, user), "prod");
     assert.deepEqual(user.screen, []);
   });
 
-  it("is offered as the first that neither the backend nor the folder has", async () => {
+  it("defaults to the first numbered name that neither the backend nor the project folder has", async () => {
     writeFileSync(stackFile(folder, "prod-2"), "encryptionsalt: x\n");
     assert.equal(await chooseStackName("prod", { folder, inBackend: ["prod"] }, answering("")), "prod-3");
   });
@@ -27,7 +27,7 @@ describe("the name of a new stack", () => {
     assert.match(user.screen.join("\n"), /prod is taken, too[^]*"..\/x" is not a valid stack name/);
   });
 
-  it("is an error that names the flag if nobody answers", async () => {
+  it("causes an error that suggests --stack if the name is taken and nobody answers the question", async () => {
     await assert.rejects(
       chooseStackName("prod", { folder, inBackend: ["prod"] }, answering()),
       /Nothing was written.*--stack prod-2/,

@@ -64,9 +64,9 @@ function cluster(version = "v1", fixture = helmFixture()) {
   };
 }
 
-describe("the ExternalSecrets that init chooses", () => {
+describe("init's search for ExternalSecrets to test", () => {
   for (const version of ["v1", "v1beta1"])
-    it(`are in the config with API ${version}, and are not refreshed yet`, async () => {
+    it(`writes an ExternalSecret of API ${version} into the config, and does not refresh it`, async () => {
       const world = cluster(version).add("no");
       const text = stackText(await world.discover(), {}, "prod");
       assert.deepEqual(at(parse(text, { version: "1.1" }), "config", "openbao-migration:externalSecrets"), [
@@ -77,54 +77,56 @@ describe("the ExternalSecrets that init chooses", () => {
 
   for (const [what, fields] of Object.entries({
     "a SecretStore of OpenBao's provider": { spec: { secretStoreRef: { kind: null, name: "local" } } },
-    "a store in its item": {
+    "a store reference in a data item": {
       spec: { secretStoreRef: ref("cloud"), data: [{ sourceRef: { storeRef: ref("main") } }] },
     },
     "a static secret in KV version 1": reads("old", "kv/shop/creds"),
     "any path in KV version 2": reads("main", "database/creds/app"),
-    "a template that only formats": template('now {{ .htpasswd }} {{ index . "bcrypt" }}'),
-    "an interval that begins with zero": { spec: { refreshInterval: "0h0.5m" } },
+    "a template that only formats values": template('now {{ .htpasswd }} {{ index . "bcrypt" }}'),
+    "a refresh interval that begins with a zero, but is not zero": { spec: { refreshInterval: "0h0.5m" } },
   }))
-    it(`include one with ${what}`, async () =>
+    it(`selects an ExternalSecret with ${what}`, async () =>
       assert.deepEqual(await cluster().add("a", fields).found(), ["a"]));
 
   for (const [what, fields] of Object.entries({
-    "another server": reads("other", "db"),
-    "a second provider": { spec: { dataFrom: [{ sourceRef: { storeRef: ref("cloud") } }] } },
-    "a store of the wrong kind": reads("local", "db"),
+    "a store for another server": reads("other", "db"),
+    "a second store of another provider": { spec: { dataFrom: [{ sourceRef: { storeRef: ref("cloud") } }] } },
+    "a store reference of the wrong kind": reads("local", "db"),
     "nothing to read": { spec: { data: [] } },
     "a failed sync": ready("False"),
-    "a deleted source": ready("True", "SecretDeleted"),
+    "a deleted source secret": ready("True", "SecretDeleted"),
     "an overdue refresh": { status: { refreshTime: "2020-01-01T00:00:00Z" } },
-    "an interval of zero": { spec: { refreshInterval: "0h0m0s" } },
-    "a negative interval": { spec: { refreshInterval: "-1h" } },
-    "the policy CreatedOnce": { spec: { refreshPolicy: "CreatedOnce" } },
-    "the policy OnChange": { spec: { refreshPolicy: "OnChange" } },
+    "a refresh interval of zero": { spec: { refreshInterval: "0h0m0s" } },
+    "a negative refresh interval": { spec: { refreshInterval: "-1h" } },
+    "the refresh policy CreatedOnce": { spec: { refreshPolicy: "CreatedOnce" } },
+    "the refresh policy OnChange": { spec: { refreshPolicy: "OnChange" } },
     "sync windows": { spec: { syncWindows: { kind: "deny" } } },
     "an immutable target": { spec: { target: { immutable: true } } },
-    "a ClusterExternalSecret": { metadata: { ownerReferences: [{ kind: "ClusterExternalSecret" }] } },
+    "a ClusterExternalSecret as its owner": {
+      metadata: { ownerReferences: [{ kind: "ClusterExternalSecret" }] },
+    },
     "a generator": { spec: { dataFrom: [{ sourceRef: { generatorRef: { kind: "Password" } } }] } },
-    "a dynamic path": reads("old", "aws/sts/app"),
-    "a dynamic mount": {
+    "the path of a dynamic secret": reads("old", "aws/sts/app"),
+    "a store for a mount with dynamic secrets": {
       spec: { secretStoreRef: ref("database"), dataFrom: [{ extract: { key: "creds/app" } }] },
     },
-    "a random template": template("{{\nrandAlphaNum 16 }}"),
+    "a template that generates random values": template("{{\nrandAlphaNum 16 }}"),
     "a template in a ConfigMap": { spec: { target: { template: { templateFrom: [{ configMap: {} }] } } } },
   }))
-    it(`leave out one with ${what}`, async () =>
+    it(`skips an ExternalSecret with ${what}`, async () =>
       assert.deepEqual(await cluster().add("a", fields).add("b").found(), ["b"]));
 
-  it("leave out the one that writes the key Secret", async () => {
+  it("skips the ExternalSecret that writes the key Secret", async () => {
     assert.deepEqual(await cluster().add("keys", {}, "openbao").add("b").found(), ["b"]);
   });
 
-  it("are three, of different stores and KV version 2 if possible", async () => {
+  it("selects three, and prefers different stores and KV version 2", async () => {
     const world = cluster().add("a", reads("old", "kv/a")).add("b").add("c").add("d");
     world.add("e", { spec: { secretStoreRef: { kind: "SecretStore", name: "local" } } });
     assert.deepEqual(await world.found(), ["b", "e", "c"]);
   });
 
-  it("leave out those that the gate or admission control would refuse", async () => {
+  it("skips ExternalSecrets that RBAC or admission control would not let the program refresh", async () => {
     const world = cluster().add("a", {}, "bank").add("b").add("c");
     world.kube.fail("mergePatch", /\/b$/, 403).answer("create", /reviews$/, (_path, _query, body) => ({
       status: { allowed: at(body, "spec", "resourceAttributes", "namespace") !== "bank" },
@@ -133,13 +135,13 @@ describe("the ExternalSecrets that init chooses", () => {
   });
 
   for (const status of [403, 404, 500])
-    it(`are not mentioned after HTTP ${status}`, async () => {
+    it(`leaves ExternalSecrets out of the stack file if their API answers HTTP ${status}`, async () => {
       const world = cluster().add("a");
       world.kube.fail("get", /external-secrets/, status);
       assert.doesNotMatch(stackText(await world.discover(), {}, "prod"), /ExternalSecret/i);
     });
 
-  it("come from no more pages than are needed", async () => {
+  it("stops requesting pages of the list once it has found enough", async () => {
     const { kube, api, found } = cluster().add("a").add("b").add("c");
     const path = `${api}/externalsecrets`;
     const items = await kube.list(path);
@@ -153,7 +155,7 @@ describe("the ExternalSecrets that init chooses", () => {
     assert.deepEqual(pages, [0, 1, 2]);
   });
 
-  it("are not searched for once a migration has begun", async () => {
+  it("is skipped once a migration has begun", async () => {
     const found = await cluster("v1", withJournal(helmFixture(), UNTIL_STOP)).add("a").discover();
     assert.ok(found.migration);
     assert.equal(found.externalSecrets, undefined);

@@ -57,19 +57,19 @@ function cloneWith(files: Readonly<Record<string, string>> = {}): string {
 describe("the config key git that init derives for Argo CD", () => {
   for (const [title, found, files, expected] of [
     [
-      "the values of a wrapper chart",
+      "the values file of a wrapper chart",
       deployedBy({ source: { repoURL, path: "./bao" } }, "openbao"),
       { "bao/values.yaml": "openbao:\n  server: {}\n" },
       { values: "bao/values.yaml" },
     ],
     [
-      "a file relative to the chart",
+      "a values file whose path is relative to the chart",
       deployedBy({ source: { repoURL, path: "chart", helm: { valueFiles: ["../bao/a.yaml"] } } }),
       { "chart/values.yaml": SERVER },
       { values: "bao/a.yaml" },
     ],
     [
-      "the last file that configures the server",
+      "the last values file that configures the server",
       withFiles(["$git/bao/a.yaml", "$git/b.yaml", "$git/c.yaml", "$git/gone.yaml"], {
         ignoreMissingValueFiles: true,
       }),
@@ -77,7 +77,7 @@ describe("the config key git that init derives for Argo CD", () => {
       { values: "b.yaml" },
     ],
     [
-      "the manifest whose inline values override the file",
+      "the Application's manifest if its inline values override the file",
       INLINE,
       { "app.yml": MANIFEST },
       { application: "app.yml" },
@@ -100,10 +100,10 @@ describe("the config key git that init derives for Argo CD", () => {
     [INLINE, { "app.yaml": `{{- if .Values.bao }}\n${MANIFEST}{{- end }}\n` }, /A template/],
     [INLINE, { "eu.yaml": MANIFEST, "us.yaml": MANIFEST }, /both eu\.yaml and us\.yaml/],
   ] as const)
-    it(`says why it cannot: ${why.source}`, () =>
+    it(`cannot be derived for some repositories, and the error gives the reason (${why.source})`, () =>
       assert.rejects(deriveGitConfig(argoCdSource(found), cloneWith(files), "."), why));
 
-  it("accepts a project inside the clone only if Git ignores it", async () => {
+  it("is derived for a clone that contains this project only if Git ignores the project's folder", async () => {
     const checkout = cloneWith({ ".gitignore": "ignored/\n", "ignored/file": "" });
     await assert.rejects(
       deriveGitConfig(argoCdSource(ONE_FILE), checkout, join(checkout, "bao")),
@@ -125,7 +125,7 @@ describe("the branch that init proposes", () => {
   });
 });
 
-describe("the question for the clone", () => {
+describe("init's question for the path of the Git clone", () => {
   async function answering(...typed: string[]) {
     const screen: string[] = [];
     const answer = await askForCheckout(argoCdSource(ONE_FILE), ".", {
@@ -135,16 +135,16 @@ describe("the question for the clone", () => {
     return { answer, screen };
   }
 
-  it("takes three lines, and names the file", async () => {
+  it("takes three lines of at most 80 characters, and names the file that will be edited", async () => {
     const { screen } = await answering(cloneWith());
     assert.deepEqual(screen.slice(2), ["It will edit bao/a.yaml."]);
     assert.ok(screen.every((line) => line.length <= 80));
   });
 
-  it("leaves the commit to the user after Enter", async () =>
+  it("leaves the commit to the user if the user only presses Enter", async () =>
     assert.equal((await answering("", cloneWith())).answer, undefined));
 
-  it("is asked again after a folder that is no clone", async () => {
+  it("is asked again after a folder that is not a Git clone", async () => {
     const { answer, screen } = await answering(join(tempFolder("empty"), "missing"), cloneWith());
     assert.match(screen.join(" "), /it is not a Git clone/);
     assert.equal(answer?.values, "bao/a.yaml");

@@ -24,7 +24,7 @@ describe("init --key-file", () => {
     assert.equal(inspectKeyFile(fileWith(`${KEY}\n`)).hasRootToken, false);
   });
 
-  it("refuses a missing file, other content and a key in place of the path, and repeats no key", () => {
+  it("refuses a missing file, a file with other content, and a key given instead of a path, and never prints the key", () => {
     for (const typed of [join(tempFolder("keys"), "none"), fileWith(`${KEY}!`), KEY, ""])
       assert.throws(
         () => inspectKeyFile(typed),
@@ -39,7 +39,7 @@ describe("init --key-file", () => {
       /Leave out one of the two/,
     ));
 
-  it("needs as many shares as the server's threshold, unless the server unseals itself", () => {
+  it("requires as many shares as the server's threshold, unless the server has auto-unseal", () => {
     const check = (type: string, shares: number) =>
       assertEnoughShares({ seal: { type, threshold: 3 } } as Discovered, {
         keyFile: { path: "/keys", shares, hasRootToken: false },

@@ -16,7 +16,7 @@ function terminalThatTypes(typed: string | undefined, isInteractive = true) {
 }
 
 describe("the passphrase of a new stack", () => {
-  it("is generated after Enter, into a private file that Git ignores, and is never shown", async () => {
+  it("is generated into a private, Git-ignored file if the user only presses Enter, and is never shown", async () => {
     const { terminal, questions, said } = terminalThatTypes("");
     const file = (await chooseNewPassphrase("prod", false, terminal, {}))!["PULUMI_CONFIG_PASSPHRASE_FILE"]!;
     const passphrase = readFileSync(file, "utf8").trim();
@@ -28,7 +28,7 @@ describe("the passphrase of a new stack", () => {
     assert.equal(git("status", "--porcelain"), "");
   });
 
-  it("is generated without a terminal for --save-passphrase, and is never replaced", async () => {
+  it("is generated without a question with --save-passphrase, and an existing one is never replaced", async () => {
     const { terminal, questions } = terminalThatTypes(undefined, false);
     const saved = async () =>
       readFileSync(
@@ -39,7 +39,7 @@ describe("the passphrase of a new stack", () => {
     assert.deepEqual(questions, []);
   });
 
-  it("is not saved if it was typed, exported, or not given", async () => {
+  it("is not saved to a file if the user typed it, exported it, or gave no answer", async () => {
     for (const [typed, save, env, expected] of [
       ["mine", false, {}, { PULUMI_CONFIG_PASSPHRASE: "mine" }],
       ["", true, { PULUMI_CONFIG_PASSPHRASE: "" }, {}],

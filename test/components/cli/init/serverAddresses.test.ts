@@ -68,7 +68,7 @@ async function leadsHere(address: string, clients: string[] = [], kube = cluster
   return (await readAddressTest(kube, { namespace: "vault", release: "bao" }, clients))(`https://${address}`);
 }
 
-describe("the addresses of a server", () => {
+describe("the addresses that init recognises as leading to the server", () => {
   for (const address of [
     "bao.vault:8200",
     "BAO.vault.svc:8200/",
@@ -106,7 +106,7 @@ describe("the addresses of a server", () => {
   ])
     it(`do not include ${address}`, async () => assert.equal(await leadsHere(address), false));
 
-  it("include a bare name only if the client cannot mean another Service", async () => {
+  it("include a Service name without a namespace only if the client cannot mean another Service", async () => {
     assert.equal(await leadsHere("bao", ["vault"]), true);
     for (const clients of [["lab"], ["lab", "vault"], []])
       assert.equal(await leadsHere("bao", clients), false);
@@ -114,7 +114,7 @@ describe("the addresses of a server", () => {
     assert.equal(await leadsHere("bao", [], cluster().fail("get", "/api/v1/services", 403)), false);
   });
 
-  it("are found with permissions for the server's namespace alone", async () => {
+  it("include an Ingress host even if the user may read only the server's namespace", async () => {
     assert.equal(await leadsHere("a.test", [], cluster().fail("get", /^(?!.*namespaces\/vault)/, 403)), true);
   });
 });

@@ -25,7 +25,7 @@ import { argocdSource } from "../../../support/fixtures/argocdFixture";
 import { commandsOf } from "../../../../components/config/remedy";
 import { setConfig } from "../../../../components/config/commands";
 
-/** The config that init writes for the cluster, as the program reads it. */
+/** Returns the config that init writes for the cluster, parsed as the program parses it. */
 async function configFor(fixture: GateFixture, answers: Answers = {}, context = "eu", stack = "prod") {
   const [server] = await findServers(fixture.kube, "openbao");
   const text = stackText(
@@ -50,7 +50,7 @@ function withSecret(fixture: GateFixture, name: string, ...keys: string[]): Gate
 }
 
 describe("the config that init writes", () => {
-  it("gives each stack of a folder its own files", async () => {
+  it("gives each stack in a folder its own names for the backup, snapshot and values files", async () => {
     const files = async (stack: string) => {
       const { backup, valuesFile } = await configFor(helmFixture(), {}, "eu", stack);
       return [backup?.file, backup?.snapshotFile, valuesFile];
@@ -67,11 +67,11 @@ describe("the config that init writes", () => {
     ]);
   });
 
-  it("names no stack of a rehearsal", async () => {
+  it("leaves rehearsal.stack unset", async () => {
     assert.equal((await configFor(helmFixture())).rehearsal.stack, undefined);
   });
 
-  it("has one node if the user has accepted that", async () => {
+  it("has replicas: 1 if the user has accepted a single node", async () => {
     assert.equal((await configFor(helmFixture(), { replicas: 1 })).replicas, 1);
   });
 
@@ -93,13 +93,13 @@ describe("the config that init writes", () => {
       }
     });
 
-  it("has delivery argocd for an Application with a Helm source, and external for another source", async () => {
+  it("has delivery argocd for an Application with a Helm source, and delivery external for a Kustomize source", async () => {
     assert.equal((await configFor(argocdSource())).delivery, "argocd");
     const byKustomize = argocdSource().patch(APPLICATION, { status: { sourceType: "Kustomize" } });
     assert.equal((await configFor(byKustomize)).delivery, "external");
   });
 
-  it("has the key file in place of key holders, and a token file only if one was given", async () => {
+  it("uses a given key file instead of key holders, and has a token file only if one was given", async () => {
     const keyFile = { path: "/home/me/init: #1.json", shares: 5, hasRootToken: true };
     const fixture = standaloneFixture();
     fixture.kube.drop(SECRET);
@@ -108,7 +108,7 @@ describe("the config that init writes", () => {
     assert.equal((await configFor(fixture, { keyFile, tokenFile: "/t" })).tokenFile, "/t");
   });
 
-  it("has Flux and the key Secret", async () => {
+  it("has delivery flux and the key Secret for a Flux installation whose unseal key is in a Secret", async () => {
     const { context, namespace, release, delivery, unseal, keySecret } = await configFor(standaloneFixture());
     assert.deepEqual(
       [context, namespace, release, delivery, unseal, keySecret.name],
@@ -116,7 +116,7 @@ describe("the config that init writes", () => {
     );
   });
 
-  it("has Helm, people and the token's file where no Secret has the keys", async () => {
+  it("has delivery helm, key holders and the given token file for a Helm installation whose keys are in no Secret", async () => {
     const config = await configFor(withSecret(withShares(helmFixture()), "database", "password"), {
       tokenFile: "/home/me/token",
     });
@@ -126,7 +126,7 @@ describe("the config that init writes", () => {
     );
   });
 
-  it("lists the key shares of a Secret that has enough of them, and leaves fewer to people", async () => {
+  it("lists a Secret's key shares if they reach the threshold, and otherwise configures key holders", async () => {
     const keys = ["vault-unseal-0", "vault-unseal-1", "vault-unseal-2"];
     const { keySecret } = await configFor(
       withSecret(withShares(helmFixture()), "bao-keys", ...keys, "vault-root"),
@@ -138,14 +138,14 @@ describe("the config that init writes", () => {
     );
   });
 
-  it("takes the output of bao operator init for key and token", async () => {
+  it("takes both the unseal key and the token from a Secret that holds the output of bao operator init", async () => {
     const { keySecret } = await configFor(
       withSecret(withShares(helmFixture()), "bao-init", "cluster-keys.json"),
     );
     assert.deepEqual([keySecret.unsealKey, keySecret.rootToken], ["cluster-keys.json", "cluster-keys.json"]);
   });
 
-  it("has the CA of a listener with TLS, and carry none for a source on Raft", async () => {
+  it("names the mounted CA for a listener with TLS, and has carry: none for a server that is already on Raft", async () => {
     const fixture = withSecret(helmFixture(), "server-tls", "ca.crt", "tls.crt", "tls.key");
     fixture.patch(STATEFUL_SET, {
       spec: { template: { spec: { volumes: [{ name: "tls", secret: { secretName: "server-tls" } }] } } },
@@ -189,16 +189,16 @@ describe("the config that init writes", () => {
     }
 
     for (const [what, secrets] of Object.entries<Record<string, string[]>>({
-      "no other key": { public: ["tls.crt", "tls.key"] },
-      "a useless ca.crt beside it": { public: ["ca.crt", "tls.crt", "tls.key"] },
-      "the CA of something else": { public: ["tls.crt", "tls.key"], directory: ["ca.crt"] },
+      "only the certificate and its key": { public: ["tls.crt", "tls.key"] },
+      "an unsuitable ca.crt beside it": { public: ["ca.crt", "tls.crt", "tls.key"] },
+      "an unrelated CA in another Secret": { public: ["tls.crt", "tls.key"], directory: ["ca.crt"] },
     }))
-      it(`has the chain in the certificate's file, if the server mounts ${what}`, async () => {
+      it(`trusts the chain in the certificate's own file if the server mounts ${what}`, async () => {
         const { tls, seal } = await foundWith(secrets);
         assert.deepEqual([tls, seal?.sealed], [CHAIN, false]);
       });
 
-    it("never has a file that contains the private key, too", async () => {
+    it("never names a file as the CA that also contains the private key", async () => {
       assert.deepEqual((await foundWith({ public: ["tls.crt"] }, "/public/tls.crt")).tls, {});
     });
   });
@@ -209,7 +209,7 @@ describe("the config that init writes", () => {
     "arn:aws:eks:eu-west-1:1:cluster/a #b",
     "a\n  openbao-migration:rollback: true",
   ])
-    it(`keeps the context ${JSON.stringify(context)} as text`, async () => {
+    it(`quotes the context ${JSON.stringify(context)}, so that it is read back as the same string`, async () => {
       const config = await configFor(standaloneFixture(), {}, context);
       assert.deepEqual([config.context, config.rollback], [context, false]);
     });
@@ -225,7 +225,7 @@ describe("the config that init writes for a user who names a clone", () => {
     );
   });
 
-  it("is derived from the Application, which only Argo CD has", async () => {
+  it("is derived from the live Argo CD Application, and from no Application with Flux", async () => {
     const applicationOf = async ({ kube, access }: GateFixture) =>
       (
         await discover(kube, "eu", { namespace: "openbao", release: "openbao" }, (_config, read) =>

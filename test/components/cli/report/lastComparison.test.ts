@@ -18,16 +18,16 @@ const CUTOVER: readonly Entry[] = [
   ["compare-cutover", "done", { equal: 40, lost: 0 }],
 ];
 
-describe("the last line of a migration", () => {
-  it("claims nothing before the first comparison, or after an earlier release's trial without counts", () => {
+describe("the closing summary of a migration", () => {
+  it("says that nothing has been compared if the journal is empty, or has only an earlier release's trial without counts", () => {
     for (const line of [lineOf(), lineOf(["trial", "done", { entries: 40 }])])
       assert.equal(line, "Nothing has been compared yet.");
   });
 
-  it("says that only a trial copy was compared", () =>
+  it("says that only a trial copy was compared if only the trial has run", () =>
     assert.equal(lineOf(TRIAL), "Compared 40 items on a trial copy: 0 lost."));
 
-  it("has the newest comparison, and tells the writes of clients from losses", () =>
+  it("reports the newest comparison, and counts clients' newer writes separately from losses", () =>
     assert.equal(
       lineOf(...CUTOVER, ["compare-verify", "done", { equal: 37, newer: 3, lost: 0, added: 9 }]),
       "Compared 40 items: 0 lost, 3 with newer writes.",
@@ -43,21 +43,21 @@ describe("the last line of a migration", () => {
     assert.match(lineOf(TRIAL, ["trial-cutover", "refused"]), /^The last comparison did not pass/);
   });
 
-  it("says that the journal lacks the counts", () =>
+  it("says that the counts are missing if the journal has none for the last comparison", () =>
     assert.equal(lineOf(["compare-verify", "done"]), "The journal has no counts for the last comparison."));
 
-  it("does not claim that a reseeded store has the old entries", () =>
+  it('says "of the new store" after a reseed, so that it does not claim that the old entries were kept', () =>
     assert.equal(
       lineOf(["inventory-reseeded", "done"], ["compare-verify", "done", { equal: 5, lost: 0 }]),
       "Compared 5 items of the new store: 0 lost.",
     ));
 });
 
-describe("the last lines after a verified copy", () => {
+describe("the closing summary after a verified copy", () => {
   const CARRIED: readonly Entry[] = [TRIAL, ["carry", "done", { entries: 1223 }]];
   const COUNTS = { equal: 30, lost: 0, deleted: 7, changed: 1, newer: 2, added: 12 };
 
-  it("say what was not compared and what clients did, and end with the storage entries", () =>
+  it("lists what was not compared and what clients changed, and ends with the number of verified storage entries", () =>
     assert.equal(
       lineOf(
         ...CARRIED,
@@ -74,7 +74,7 @@ describe("the last lines after a verified copy", () => {
         "Copied and verified 1,223 storage entries: 0 lost.",
     ));
 
-  it("do not say that nothing was lost unless every entry has opened, and the issuer has arrived", () => {
+  it('says "0 lost" only if every entry was decrypted in the trial and the issuer of identity tokens was restored', () => {
     const [, carried] = CARRIED as [Entry, Entry];
     const compared: Entry = ["compare-cutover", "done", COUNTS];
     const recorded: Entry = ["issuer-record", "done", { issuers: { "": "https://id.example.test" } }];
@@ -93,7 +93,7 @@ describe("the last lines after a verified copy", () => {
     for (const [entries, ending] of endings) assert.match(lineOf(...entries), ending);
   });
 
-  it("do not say that nothing was lost if the running server has failed its comparison", () => {
+  it('does not say "0 lost" unless the comparison with the running server has passed', () => {
     const text = lineOf(...CARRIED, ["compare-cutover", "refused", { ...COUNTS, lost: 300 }]);
     assert.match(
       text,
@@ -105,7 +105,7 @@ describe("the last lines after a verified copy", () => {
   });
 });
 
-describe("the last line of a rollback", () => {
+describe("the closing summary of a rollback", () => {
   const begin = (rollbackMode: string): Entry => ["rollback-begin", "act", { way: rollbackMode }];
   const END: Entry = ["rollback-resume", "done"];
   const compared = (more: object = {}): Entry => [
@@ -115,7 +115,7 @@ describe("the last line of a rollback", () => {
   ];
   const KEPT: readonly Entry[] = [begin("keep-writes"), ["rollback-swap", "act", { keepsWrites: true }]];
 
-  it("has the comparison after a rollback that keeps the writes", () =>
+  it("reports the comparison after the rollback if the rollback kept the writes", () =>
     assert.equal(
       lineOf(...CUTOVER, ...KEPT, compared(), END),
       "Compared 41 items after the rollback: 0 lost.",
@@ -134,13 +134,13 @@ describe("the last line of a rollback", () => {
     assert.match(after(["rollback-compare", "done", { note: "x" }]), /^Nothing was compared.* discarded/);
   });
 
-  it("says that a rollback to one node has no comparison of its own", () =>
+  it("reports the comparison from before the rollback if the rollback only went back to one node", () =>
     assert.equal(
       lineOf(...CUTOVER, begin("one-node"), ["rollback-one-node", "done"]),
       "Compared 40 items before the rollback: 0 lost.",
     ));
 
-  it("claims nothing for a rollback that has not finished, or that came before the cutover", () => {
+  it("claims no comparison for a rollback that has not finished, or that came before any server started on Raft", () => {
     assert.match(lineOf(...CUTOVER, ...KEPT), /^The rollback has not finished/);
     assert.equal(
       lineOf(TRIAL, begin("keep-writes"), ["rollback-compare", "found", { note: "x" }], END),
@@ -156,7 +156,7 @@ describe("the last line of a rollback", () => {
 });
 
 describe("the end of a run's screen", () => {
-  it("says that the journal cannot be read, and is empty if no stage has ever run", () => {
+  it("says so if the journal cannot be read, and is empty if no stage has ever run", () => {
     assert.match(runEnding(undefined, true).at(-1)!, /^The journal cannot be read/);
     assert.deepEqual(runEnding([], false), []);
   });

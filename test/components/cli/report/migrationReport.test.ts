@@ -31,8 +31,8 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown> = 
   return { ...report, markdown: renderMarkdown(report), html: renderHtml(report) };
 }
 
-describe("the report of a move", () => {
-  it("has who passed each stage, the outage, the proofs and what is left", async () => {
+describe("the report of a migration", () => {
+  it("shows who passed each stage, the outage, what was verified and what remains in the cluster", async () => {
     const { verdict, markdown } = await reportOf(landed());
     assert.equal(verdict, "complete");
     for (const row of [
@@ -46,7 +46,7 @@ describe("the report of a move", () => {
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
   });
 
-  it("lists the mounts that behave differently on Raft, as text", async () => {
+  it("lists the mounts that behave differently on Raft, and escapes their names in HTML", async () => {
     const affected = { "counted-uses": { count: 2, mounts: ["auth/<b>/"] } };
     const { html } = await reportOf(
       withJournal(raftFixture(), [["inventory-cutover", "done", { affected }]]),
@@ -54,14 +54,14 @@ describe("the report of a move", () => {
     assert.match(html, /auth\/&[^;]+;b&[^;]+;\/ and 1 more[^]*secret_id_num_uses/);
   });
 
-  it("has the outage of a cutover that finished while no run watched, without a length", async () => {
+  it("lists the outage without a duration if the cutover finished while the program was not running", async () => {
     const fixture = unwatchedCutover("serving");
     assert.match((await reportOf(fixture)).markdown, /\| cutover \|.*\| not recorded \|/);
     withJournal(fixture, [...UNTIL_RESTART, ["carry", "done", { finishedAt: "2026-11-24T08:05:07Z" }]]);
     assert.match((await reportOf(fixture)).markdown, /the copy had finished at 2026-11-24 08:05:07 UTC/);
   });
 
-  it("does not claim that a rollback of such a cutover has lost no write", async () => {
+  it("says that writes on Raft were discarded by a rollback of a cutover that had finished without the program", async () => {
     const rollback: Entries = [
       ["rollback-begin", "act"],
       ["rollback-swap", "done"],
@@ -109,12 +109,12 @@ describe("the report of a move", () => {
     assert.ok(markdown.includes("| inventory.accepted | aB3dE6gH, 12345678 |"), markdown);
   });
 
-  it("says that an outage has not ended", async () => {
+  it('has the verdict "not available" while the outage has not ended', async () => {
     const { verdict, isGood, markdown } = await reportOf(sealedInCutover());
     assert.deepEqual([verdict, isGood, markdown.includes("| not ended |")], ["not available", false, true]);
   });
 
-  it("has no message of the journal and no name of a Secret", async () => {
+  it("quotes no message from the journal and no name of a Secret", async () => {
     const named = { why: "CANARY is lost", keyCopy: "CANARY-kept", warnings: ["CANARY"], lost: 0 };
     const { markdown, html } = await reportOf(
       withJournal(landed(), [
@@ -126,7 +126,7 @@ describe("the report of a move", () => {
     assert.doesNotMatch(markdown + html, /CANARY/);
   });
 
-  it("keeps what the config and the cluster say as text", async () => {
+  it("escapes HTML and Markdown in text from the config and the cluster", async () => {
     const reason = "<script>alert(1)</script> | [a](b)";
     const fixture = withJournal(landed(), [...UNTIL_LAND, ["<img src=x>", "done"]]);
     const { markdown, html } = await reportOf(fixture, {
@@ -157,7 +157,7 @@ describe("the report after a rollback", () => {
   const KEEP = toFiles({ way: "keep-writes" }, COPIED_BACK, COUNTS);
   const reportAfter = (...entries: Entries) => reportOf(withJournal(standaloneFixture(), entries));
 
-  it("has its mode, its comparison as a proof, and both outages", async () => {
+  it("shows the rollback's mode, its comparison, and the outages of both the cutover and the rollback", async () => {
     const { verdict, isGood, markdown, tiles } = await reportAfter(...CUT_OVER, ...KEEP);
     assert.deepEqual([verdict, isGood], ["rolled back", true]);
     for (const row of [
@@ -173,7 +173,7 @@ describe("the report after a rollback", () => {
     ]);
   });
 
-  it("counts discarded writes, and never shows them as 0 lost; early releases recorded no mode", async () => {
+  it('counts the discarded writes instead of showing "0 lost" if the journal, as in early releases, records no mode', async () => {
     const compared = { ...COUNTS, fileDataAsOf: "then", leftBehind: { entries: 3, newerVersions: 2 } };
     const { markdown, tiles } = await reportAfter(
       ...CUT_OVER,
@@ -187,7 +187,7 @@ describe("the report after a rollback", () => {
     assert.deepEqual(tiles.at(-1), ["5", "items with discarded writes"]);
   });
 
-  it("does not claim every write where the files were moved by hand, nor a comparison that was not made", async () => {
+  it("does not claim that every write was kept if the files were moved by hand, and admits that nothing was compared", async () => {
     const entries = toFiles({ way: "keep-writes" }, [["rollback-swap", "found"]], {
       note: "not compared: CANARY",
     });
@@ -201,7 +201,7 @@ describe("the report after a rollback", () => {
     assert.match(markdown, /so no write was lost/);
   });
 
-  it("has a rollback to one node", async () => {
+  it("shows a rollback to one Raft node as rolled back", async () => {
     const entries: Entries = [
       ...CUT_OVER,
       ["rollback-begin", "act", { way: "one-node" }],
@@ -212,7 +212,7 @@ describe("the report after a rollback", () => {
     assert.match(markdown, /\| one-node \|.*one node on Raft/);
   });
 
-  it("tells a rollback that is not finished from one that was called off", async () => {
+  it("distinguishes an unfinished rollback from one that was cancelled", async () => {
     const begun: Entries = [...CUT_OVER, ["rollback-begin", "act", { way: "keep-writes" }]];
     const { verdict, isGood } = await reportOf(withJournal(raftFixture(), begun));
     assert.deepEqual([verdict, isGood], ["rollback not finished", false]);
@@ -222,7 +222,7 @@ describe("the report after a rollback", () => {
     );
   });
 
-  it("is complete after a second migration, and still lists the rollback", async () => {
+  it('has the verdict "complete" after a second migration, and still lists the rollback', async () => {
     const { verdict, markdown } = await reportOf(
       withJournal(raftFixture(), [...CUT_OVER, ...KEEP, ...UNTIL_LAND]),
     );

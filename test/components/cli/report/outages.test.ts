@@ -32,7 +32,7 @@ const ROLLBACK: readonly Row[] = [
 ];
 
 describe("the outages in a report", () => {
-  it("are two where key holders unsealed between the cutover's run and the rollback's", () => {
+  it("are listed separately for the cutover and the rollback if the server was seen available between the two", () => {
     for (const seen of [
       [200, "b", "rollback-trial", "act"],
       [200, "b", "rollback-inventory", "done", { entries: 5 }],
@@ -43,12 +43,12 @@ describe("the outages in a report", () => {
       ]);
   });
 
-  it("are one upper limit where nothing shows that the server was available between the two", () => {
+  it("are merged into one upper limit if nothing shows that the server was available between cutover and rollback", () => {
     const unanswered: Row = [200, "b", "rollback-inventory", "done", { note: "no active node answers" }];
     assert.deepEqual(outages([...WAITS, unanswered, ...ROLLBACK]), ["cutover and rollback: at most 521 s"]);
   });
 
-  it("have only an upper limit if another run saw the unseal, or the run found the server unsealed", () => {
+  it("have only an upper limit if a later run recorded the unseal, or if the run found the server already unsealed", () => {
     assert.deepEqual(outages([...WAITS, [300, "b", "unseal-0", "done"]]), ["cutover: at most 300 s"]);
     assert.deepEqual(
       outages([...STOPPED, [50, "a", "unseal-0", "act", { sealed: false }], [51, "a", "unseal-0", "done"]]),
@@ -56,7 +56,7 @@ describe("the outages in a report", () => {
     );
   });
 
-  it("are measured if step carry of the same run has unsealed the server", () => {
+  it("are measured if step carry has unsealed the server in the same run, but not if another run recorded the end", () => {
     const unsealedIn = (run: string): Row[] => [
       ...STOPPED,
       [49, "a", "carry", "done", { finishedAt: timeAt(48), unsealed: true }],
@@ -67,7 +67,7 @@ describe("the outages in a report", () => {
     assert.deepEqual(outages(unsealedIn("b")), ["cutover: not recorded"]);
   });
 
-  it("have no figure if they ended while no run watched", () => {
+  it("have no duration if they ended while the program was not running", () => {
     const begun: Row = [0, "a", "stop", "act", { copiesInPod: true }];
     const recordedBy = (run: string, sealed = false): Row[] => [
       [901, run, "carry", "done", { finishedAt: timeAt(15) }],
@@ -86,14 +86,14 @@ describe("the outages in a report", () => {
     assert.deepEqual(outages([begun, found, ...recordedBy("b", true)]), ["cutover: at most 903 s"]);
   });
 
-  it("have no figure while the server is down or out of reach", () => {
+  it("have no duration while the server is still down or cannot be reached", () => {
     assert.deepEqual(
       [...outages(WAITS, false), ...outages(WAITS, null)],
       ["cutover: not ended", "cutover: not known"],
     );
   });
 
-  it("begin with the first try of a stop that was killed, and after the steps that a stop repeats", () => {
+  it("begin with the first attempt of a stop that was killed, unless the inventory was taken again after that attempt", () => {
     const end: Row[] = [
       [110, "b", "stop", "done"],
       [120, "b", "unseal-0", "done"],
@@ -108,7 +108,7 @@ describe("the outages in a report", () => {
     ]);
   });
 
-  it("begin with a stop that refused only if the next run found the server stopped", () => {
+  it("begin with a refused stop only if the next run found the server stopped", () => {
     const refused: Row[] = [
       [0, "a", "stop", "act"],
       [5, "a", "stop", "refused"],
@@ -122,7 +122,7 @@ describe("the outages in a report", () => {
     ]);
   });
 
-  it("do not include a stop that never stopped the server", () => {
+  it("do not include a stop that was refused or failed while the server kept running", () => {
     const rollback: Row[] = [
       [30, "b", "rollback-stop", "found", { note: "it runs on file storage" }],
       [40, "b", "rollback-unseal", "found"],
@@ -131,7 +131,7 @@ describe("the outages in a report", () => {
       assert.deepEqual(outages([[0, "a", "stop", "act"], [5, "a", "stop", kind], ...rollback]), []);
   });
 
-  it("include the restart of an only node", () => {
+  it("include the restart of a cluster's only node", () => {
     assert.deepEqual(outages([[9, "a", "restart-nodes", "done", { outageSeconds: 6.5 }]]), [
       "restart of the only node: 6.5 s, measured",
     ]);

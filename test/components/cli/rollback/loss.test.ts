@@ -16,8 +16,8 @@ const inventory = (values: Record<string, string>, more: object = {}) =>
     })),
   }) as unknown as Inventory;
 
-describe("what a rollback that discards the writes would lose", () => {
-  it("is what is new or changed on Raft, and what was deleted there", () => {
+describe("the list of what a rollback with --discard-writes would lose", () => {
+  it("has the items that were created, changed or deleted on Raft", () => {
     const loss = computeLoss(
       inventory({ same: "a", rotated: "a", gone: "a" }),
       inventory({ same: "a", rotated: "b", made: "a" }),
@@ -25,7 +25,7 @@ describe("what a rollback that discards the writes would lose", () => {
     assert.deepEqual(loss, { new: ["made"], changed: ["rotated"], deleted: ["gone"], "not compared": [] });
   });
 
-  it("does not take an item that cannot be listed for deleted, and says that it was not read", () => {
+  it("reports an item that cannot be listed as not read, and not as deleted", () => {
     const [atStop, onRaft] = [
       inventory({ "kv/a": "a" }),
       inventory({}, { unlisted: ["kv/"], notCompared: ["kv/ (LIST answered 500)"] }),
@@ -34,7 +34,7 @@ describe("what a rollback that discards the writes would lose", () => {
     assert.match(text.replace(/\s+/g, " "), /0 deleted items.* Not read 1 item, kv\/ \(LIST answered 500\)$/);
   });
 
-  it("warns of broken logins at a database although no item differs", () => {
+  it("warns that database logins may break if a database mount has new leases, although no item differs", () => {
     const [atStop, onRaft] = [inventory({}), inventory({}, { counts: { leases: { "db/": 1 } } })];
     const mounts = [{ path: "db/", namespace: "", type: "database", storage: "", isQuiet: false }];
     const text = describeLoss(computeLoss(atStop, onRaft), atStop, onRaft, mounts).join(" ");

@@ -18,7 +18,7 @@ async function run(answer: string | undefined, ...words: string[]) {
 }
 
 describe("npm run rollback", () => {
-  it("keeps the writes unless it is told otherwise", async () => {
+  it("uses the mode keep-writes by default, and the mode one-node with --one-node", async () => {
     assert.deepEqual(await run("yes"), [
       0,
       "draft rollback=keep-writes",
@@ -35,7 +35,7 @@ describe("npm run rollback", () => {
     ]);
   });
 
-  it("leaves the stack's config as it is without a yes", async () => {
+  it('leaves the stack\'s config unchanged unless the user types "yes"', async () => {
     for (const answer of ["y", undefined])
       assert.deepEqual(await run(answer, "--discard-writes"), [
         10,
@@ -45,18 +45,18 @@ describe("npm run rollback", () => {
       ]);
   });
 
-  it("counts before its question, and counts again and saves before it discards anything", async () => {
+  it("counts the writes before it asks, and counts them again and saves a snapshot before it discards them", async () => {
     const calls = ["draft rollback=true", "preview", "count", "count", "save", "set rollback=true", "up"];
     assert.deepEqual(await run("yes", "--discard-writes"), [0, ...calls]);
   });
 
-  it("refuses two ways, another flag and a second stack", () => {
+  it("refuses two modes at once, an unknown flag and a second stack", () => {
     assert.throws(() => wanted("--one-node", "--discard-writes"), /Choose one/);
     assert.throws(() => wanted("--force"), /Unknown option/);
     assert.throws(() => wanted("dev"), /Unknown argument "dev"/);
   });
 
-  it("names the ways that another migration method has", () => {
+  it("refuses a mode that the migration method does not support, and names the modes that it supports", () => {
     const on =
       (carry: string, ...words: string[]) =>
       () =>

@@ -6,9 +6,14 @@ describe("a command that is interrupted", () => {
   for (const [cause, event, trigger, code] of [
     ["a hang-up", "SIGHUP", "process.kill(process.pid, event)", 129],
     ["Ctrl-C", "SIGINT", "process.kill(process.pid, event)", 130],
-    ["a failed write", "uncaughtException", 'process.stderr.emit("error", new Error("ENOSPC"))', 1],
+    [
+      "a failed write to standard error",
+      "uncaughtException",
+      'process.stderr.emit("error", new Error("ENOSPC"))',
+      1,
+    ],
   ] as const)
-    it(`cleans up after ${cause}, even if that is repeated`, () => {
+    it(`finishes its clean-up after ${cause}, even if that happens twice`, () => {
       const script = `
         const event = "${event}";
         setInterval(() => undefined, 1000);

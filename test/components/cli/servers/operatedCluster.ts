@@ -1,4 +1,5 @@
-// A landed cluster in memory for the commands unseal and restart. A deleted pod comes back sealed, with the template's image.
+// An in-memory cluster after stage land, for the commands unseal and restart. A deleted pod comes back
+// sealed, with the image of the pod template.
 import { answerStartTests } from "../../../support/fakes/startTests";
 import type { CommandContext } from "../../../../components/cli/commandContext";
 import { Journal } from "../../../../components/cluster/journal";

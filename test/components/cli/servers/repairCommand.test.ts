@@ -10,7 +10,10 @@ const VERIFIED = ["pause", "unseal-0", "follower-1", "follower-2", "passed-verif
   (step) => [step, "done"] as const,
 );
 
-/** Three voters before stage land, of which somebody's values have left one. */
+/**
+ * Returns a cluster of three voters before stage land, which somebody's Helm values have scaled down to one
+ * pod.
+ */
 function overwritten(storage = "file", tag = "2.4.0"): OperatedCluster {
   const cluster = new OperatedCluster().journal(...VERIFIED).apply(tag, { storage });
   const managedFields = [
@@ -21,7 +24,10 @@ function overwritten(storage = "file", tag = "2.4.0"): OperatedCluster {
   return cluster;
 }
 
-/** Three voters that have the values for Raft again, of which two are still sealed. */
+/**
+ * Returns a cluster of three voters that has the Raft values again, but in which two servers are still
+ * sealed.
+ */
 function withValuesApplied(): OperatedCluster {
   const cluster = new OperatedCluster()
     .journal(...VERIFIED)
@@ -38,20 +44,20 @@ async function diagnosisOf(cluster: OperatedCluster, delivery = "flux") {
   return diagnose(await command.readFacts(), command.config);
 }
 
-describe("old Helm values before stage land", () => {
+describe("the diagnosis of old Helm values that were applied before stage land", () => {
   for (const delivery of ["flux", "helm", "argocd", "external"])
     for (const storage of ["file", "raft"])
-      it(`are named with delivery ${delivery} and storage ${storage}, and the only command is repair`, async () => {
+      it(`names who applied them and advises only the command repair, with delivery ${delivery} and storage ${storage}`, async () => {
         const { state, served, cause, remedy } = await diagnosisOf(overwritten(storage), delivery);
         const commands = remedy.filter((part) => typeof part !== "string");
         assert.deepEqual([state, served, commands], ["old-values", false, [own("repair")]]);
         assert.match(cause, /^pipeline \(Update, 2026-01-02.* left 1 of 3 Raft voters$/);
       });
 
-  describe("if only the first follower of a pair has joined", () => {
+  describe("if only the first of two new followers has joined", () => {
     const joined = [...VERIFIED.slice(0, 3), ["follower-2", "act"], ["follower-2", "refused"]] as const;
 
-    it("are not suspected if the first server leads alone, because the failed pair was removed", async () => {
+    it("is not made if the first server leads alone, because the program itself has removed the failed followers", async () => {
       const cluster = overwritten("raft").journal(...joined);
       Object.assign(cluster.server(0), { isLeader: true, health: 200 });
       const { state, served } = await diagnosisOf(cluster);
@@ -59,12 +65,12 @@ describe("old Helm values before stage land", () => {
       assert.equal(served, true);
     });
 
-    it("are not suspected if the first server is sealed", async () => {
+    it("is not made if the first server is sealed", async () => {
       const cluster = overwritten("raft").journal(...joined);
       assert.equal((await diagnosisOf(cluster.setSealed(0, true))).state, "sealed");
     });
 
-    it("are named if there is no quorum without that follower", async () => {
+    it("is made if Raft has no quorum without that follower", async () => {
       assert.match(
         (await diagnosisOf(overwritten("raft").journal(...joined))).cause,
         /left 1 of 2 Raft voters$/,
@@ -72,7 +78,7 @@ describe("old Helm values before stage land", () => {
     });
   });
 
-  it("are expected in a rollback", async () => {
+  it("is not made during a rollback, which applies the old values on purpose", async () => {
     const cluster = overwritten().journal(...VERIFIED, ["rollback-begin", "act"]);
     assert.notEqual((await diagnosisOf(cluster)).state, "old-values");
   });
@@ -84,25 +90,25 @@ describe("the command repair", () => {
     assert.deepEqual([cluster.fixture.kube.writes, cluster.events], [[], []]);
   }
 
-  it("refuses after stage land", () =>
+  it("refuses to run after stage land", () =>
     changesNothing(overwritten().journal(...LANDED), "F72", /until stage land/));
 
-  it("refuses to start the followers on another version", () =>
+  it("refuses to start the followers on another OpenBao version", () =>
     changesNothing(overwritten("file", "2.6.2"), "F53", /Revert the change/));
 
-  it("refuses after a rollback by hand", () => {
+  it("refuses to run if somebody has rolled the server back to file storage by hand", () => {
     const cluster = overwritten();
     cluster.server(0).seal["storage_type"] = "file";
     return changesNothing(cluster, "I1", /file storage again/);
   });
 
-  it("only unseals the servers if an interrupted run has applied the values", async () => {
+  it("only unseals the servers if an interrupted run has already applied the Raft values", async () => {
     const cluster = withValuesApplied();
     assert.equal(await repair(cluster.command()), 0);
     assert.deepEqual(cluster.events, ["key 1", "key 2"]);
   });
 
-  it("changes nothing without the Lease", async () => {
+  it("changes nothing if it has lost the Lease", async () => {
     const cluster = withValuesApplied();
     cluster.overrides = { lease: { holder: "me", value: 1, assertHeld: () => assert.fail("lost") } };
     await assert.rejects(repair(cluster.command()), /lost/);

@@ -23,13 +23,13 @@ function run(cluster: OperatedCluster, io: Partial<RestartIo> = {}): Promise<num
 const upgraded = (): OperatedCluster => new OperatedCluster().apply("2.10.0");
 
 describe("the command restart", () => {
-  it("saves a snapshot, and then replaces the standbys and the former leader", async () => {
+  it("saves a snapshot for an upgrade, and then replaces the standbys first and the leader last", async () => {
     const cluster = upgraded();
     assert.equal(await run(cluster), 0);
     assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
   });
 
-  it("refuses before its question if no node would take a new pod", async () => {
+  it("refuses before it asks for confirmation if no Kubernetes node could schedule a new pod", async () => {
     const cluster = upgraded();
     for (const { metadata } of await cluster.fixture.kube.list("/api/v1/nodes"))
       cluster.fixture.patch(`/api/v1/nodes/${metadata?.name}`, { spec: { unschedulable: true } });
@@ -37,13 +37,13 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, []);
   });
 
-  it("saves no snapshot if the image stays", async () => {
+  it("saves no snapshot if the image does not change", async () => {
     const cluster = new OperatedCluster().apply("2.4.0");
     await run(cluster);
     assert.deepEqual(cluster.events, IN_TURN);
   });
 
-  it("announces a single node's outage before it asks, and tests the key first", async () => {
+  it("announces the outage of a single node before it asks, and saves a snapshot before it deletes the pod", async () => {
     const cluster = new OperatedCluster(1).apply("2.4.0");
     await run(cluster, {
       ask: () => Promise.resolve(/NOT AVAILABLE/.test(cluster.said.join()) ? "yes" : "no"),
@@ -58,7 +58,7 @@ describe("the command restart", () => {
     ["2.4.4", "", 3, false],
     ["2.6.2", "", 1, false],
   ] as const)
-    it(`${warns ? "warns" : "does not warn"} of old data before it asks: ${replicas} on ${tag} ${more}`, async () => {
+    it(`${warns ? "warns" : "does not warn"} of stale standby reads before it asks, with ${replicas} node(s) on OpenBao ${tag}${more && ` and ${more}`}`, async () => {
       const cluster = new OperatedCluster(replicas).apply(tag, { more });
       assert.equal(await run(cluster, { ask: () => Promise.resolve("no") }), 1);
       assert.equal(/OLD\s+DATA[^]*disable_standby_reads = true/.test(cluster.said.join("\n")), warns);
@@ -69,7 +69,7 @@ describe("the command restart", () => {
     [true, true, false],
     [false, false, false],
   ] as const)
-    it(`${warns ? "warns" : "does not warn"} of unstored keys before it asks: transit ${hasTransit}, running cache off ${isCacheOff}`, async () => {
+    it(`${warns ? "warns" : "does not warn"} of transit keys that may exist only in the cache, ${hasTransit ? "with" : "without"} a transit mount and with the cache ${isCacheOff ? "off" : "on"}`, async () => {
       const cluster = new OperatedCluster().apply("2.4.0", { more: "disable_cache = true" });
       const leader = cluster.fixture.servers["openbao-0"]!;
       leader.data = { ...leader.data, "GET /v1/sys/config/state/sanitized": { disable_cache: isCacheOff } };
@@ -79,7 +79,10 @@ describe("the command restart", () => {
       assert.deepEqual([/transit/.test(said), /crypto\/[^]*NAME\/rotate/.test(said)], [warns, warns]);
     });
 
-  /** Leaves the Service as a killed run does. The result tells whether it is still narrowed. */
+  /**
+   * Limits the Service to the leader, as a killed run leaves it. Returns a function that tells whether it is
+   * still limited.
+   */
   function narrow(cluster: OperatedCluster): () => boolean {
     const { kube } = cluster.fixture;
     kube.put(`${NS}/services/openbao`, {
@@ -89,7 +92,7 @@ describe("the command restart", () => {
     return () => JSON.stringify(kube.peek(`${NS}/services/openbao`)).includes("openbao-active");
   }
 
-  it("keeps a killed run's Service narrowed while it continues, and restores it after a failure", async () => {
+  it("keeps a Service that a killed run has limited to the leader while it continues, and restores it after a failure", async () => {
     const cluster = upgraded();
     const isNarrowed = narrow(cluster);
     await assert.rejects(
@@ -100,7 +103,7 @@ describe("the command restart", () => {
   });
 
   for (const last of ["delete 1", "key 2", "step-down 0"])
-    it(`restores the Service, and changes no further server, after a signal at "${last}"`, async () => {
+    it(`restores the Service's selector, and changes no further server, if a signal arrives after "${last}"`, async () => {
       const cluster = new OperatedCluster().apply("2.4.0");
       const isNarrowed = narrow(cluster);
       const interruption = new AbortController();
@@ -109,7 +112,7 @@ describe("the command restart", () => {
       assert.deepEqual([isNarrowed(), cluster.events.at(-1)], [false, last]);
     });
 
-  it("only restores a narrowed Service if no pod is outdated", async () => {
+  it("only restores a Service that was limited to the leader, and restarts nothing, if no pod is outdated", async () => {
     const cluster = new OperatedCluster();
     const isNarrowed = narrow(cluster);
     assert.equal(await run(cluster, { ask: () => assert.fail() }), 0);
@@ -118,13 +121,13 @@ describe("the command restart", () => {
   });
 
   for (const answer of [undefined, "", "y"])
-    it(`does nothing after the answer ${JSON.stringify(answer)}`, async () => {
+    it(`does nothing if the user's answer is ${JSON.stringify(answer)} instead of "yes"`, async () => {
       const cluster = upgraded();
       assert.equal(await run(cluster, { ask: () => Promise.resolve(answer) }), 1);
       assert.deepEqual(cluster.events, []);
     });
 
-  it("stops at a new pod that cannot reach the leader, although no client writes", async () => {
+  it("stops if a new pod does not catch up with the leader, and notices that even if no client writes", async () => {
     const cluster = new OperatedCluster().apply("2.4.0");
     const { servers } = cluster.fixture;
     servers["openbao-0"]!.onWrappedResponse = () => {
@@ -134,14 +137,14 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, ["delete 1", "key 1"]);
   });
 
-  it("replaces no pod if the drill fails", async () => {
+  it("replaces no pod if the restore drill of the snapshot fails", async () => {
     const cluster = upgraded();
     await assert.rejects(run(cluster, { saveSnapshot: () => assert.fail("dead mount") }), /dead mount/);
     assert.deepEqual(cluster.events, []);
   });
 
   for (const last of IN_TURN.slice(0, -1))
-    it(`continues with the same snapshot after a run that ended at "${last}"`, async () => {
+    it(`continues without a second snapshot after a run that was interrupted after "${last}"`, async () => {
       const cluster = upgraded();
       const assertHeld = () =>
         cluster.events.includes(last) ? Promise.reject(new LeaseHeld("ended")) : Promise.resolve();
@@ -152,7 +155,7 @@ describe("the command restart", () => {
       assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
     });
 
-  it("stops at a pod that does not come back, and replaces it first once the values are reverted", async () => {
+  it("stops at a pod that does not start again, and replaces that pod first once the values are reverted", async () => {
     const cluster = upgraded();
     cluster.onEvent = (event) => event === "delete 1" && cluster.failToPull(1);
     await refuses(run(cluster), "F43", /ImagePullBackOff/, /OpenBao is available/);
@@ -163,14 +166,14 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, IN_TURN);
   });
 
-  it("replaces no pod that is down without the Lease", async () => {
+  it("does not even replace a pod that is down if it has lost the Lease", async () => {
     const cluster = new OperatedCluster().failToPull(2).apply("2.4.0");
     cluster.overrides = { lease: { holder: "me", value: 1, assertHeld: () => assert.fail("lost") } };
     await assert.rejects(run(cluster), /lost/);
     assert.deepEqual(cluster.events, []);
   });
 
-  it("does not wait for a readiness probe that no standby passes", async () => {
+  it("does not wait for a standby to become ready if the readiness probe passes only on the leader", async () => {
     const cluster = new OperatedCluster().apply("2.4.0");
     cluster.fixture.kube.put(`${NS}/services/openbao`, { spec: {} });
     const containers = [{ name: "openbao", readinessProbe: { httpGet: { path: "/v1/sys/health" } } }];
@@ -180,7 +183,7 @@ describe("the command restart", () => {
     assert.deepEqual(cluster.events, IN_TURN);
   });
 
-  it("takes no second pod while the first is not ready", async () => {
+  it("does not delete a second pod while the first is not ready", async () => {
     const cluster = upgraded();
     const status = { conditions: [{ type: "Ready", status: "False" }] };
     cluster.onEvent = (event) => event === "key 1" && cluster.fixture.patch(podPath(1), { status });
@@ -189,7 +192,7 @@ describe("the command restart", () => {
     assert.equal(cluster.events.at(-1), "key 1");
   });
 
-  it("stops if an image arrives that was not tested", async () => {
+  it("stops before it deletes a pod if the StatefulSet's image changes during the run", async () => {
     const cluster = upgraded();
     cluster.onEvent = (event) => event === SNAPSHOT && cluster.apply("2.11.0");
     await refuses(run(cluster), "F111", /during this run/);
@@ -207,7 +210,7 @@ describe("the command restart", () => {
     ["a revoked token", (one) => (one.server(0).token = "another"), "F27"],
     ["too few key shares", (one) => (one.server(0).seal["t"] = 3), "F24"],
   ] satisfies [string, (one: OperatedCluster) => unknown, string][])
-    it(`refuses ${name} before it asks`, async () => {
+    it(`refuses ${name} before it asks for confirmation`, async () => {
       const cluster = upgraded();
       spoil(cluster);
       await refuses(run(cluster, { ask: () => assert.fail() }), hazard);

@@ -27,7 +27,7 @@ describe("the command unseal", () => {
     assert.equal(await unseal({ ...restarted([]).command(), withLease: () => assert.fail() }), 0);
   });
 
-  it("follows pods that appear one after another", async () => {
+  it("unseals pods that appear one after another", async () => {
     const cluster = restarted();
     cluster.fixture.kube.drop(podPath(1)).drop(podPath(2));
     cluster.onEvent = (event) =>
@@ -37,7 +37,7 @@ describe("the command unseal", () => {
 
   it("unseals a single node", () => sendsKeysTo(restarted([0], 1), [0]));
 
-  it("waits for the cutover's copy, and ends its outage", async () => {
+  it("waits until the cutover's init container has copied the data, and then unseals the server", async () => {
     const cluster = restarted([0], 1).journal(...UNTIL_RESTART);
     withCopy(cluster.fixture, "running");
     setTimeout(() => withCopy(cluster.start(0).fixture, "done"), 200);
@@ -45,7 +45,7 @@ describe("the command unseal", () => {
     assert.match(cluster.said.join(), /Stage cutover is not complete/);
   });
 
-  it("points to the log of a copy that has failed", async () => {
+  it("points to the init container's log if the cutover's copy has failed", async () => {
     const cluster = restarted([0], 1).journal(...UNTIL_RESTART);
     withCopy(cluster.fixture, "failed");
     await refuses(
@@ -56,15 +56,15 @@ describe("the command unseal", () => {
     );
   });
 
-  it("needs no journal", () => sendsKeysTo(restarted().journal(), [0, 1, 2]));
+  it("unseals all servers even if the journal is empty", () => sendsKeysTo(restarted().journal(), [0, 1, 2]));
 
-  it("uses a key that was changed after the migration", () =>
+  it("accepts an unseal key that was changed after the migration", () =>
     sendsKeysTo(
       restarted([1]).journal(["key-proof", "done", { store: "s", fingerprint: "old" }], ...LANDED),
       [1],
     ));
 
-  it("unseals a node with an empty volume only after it has found the leader", async () => {
+  it("unseals a node with an empty volume last, after it has joined the leader", async () => {
     const cluster = restarted();
     cluster.server(0).seal["initialized"] = false;
     cluster.onEvent = (event) => event === "key 2" && (cluster.server(0).seal["initialized"] = true);
@@ -75,7 +75,7 @@ describe("the command unseal", () => {
     ["is down", (one) => one.failToPull(0), /openbao-0 is Pending \(ImagePullBackOff\)/],
     ["rejects the key", (one) => one.rejecting.push(0), /does not unseal openbao-0/],
   ] satisfies [string, (one: OperatedCluster) => unknown, RegExp][])
-    it(`reaches a quorum although the first pod ${name}`, async () => {
+    it(`unseals the other two servers, and reports the first, if the first pod ${name}`, async () => {
       const cluster = restarted();
       spoil(cluster);
       await refuses(unseal(cluster.command()), "F43", cause, /OpenBao is available/);
@@ -83,12 +83,12 @@ describe("the command unseal", () => {
     });
 
   for (const [name, spoil, hazard] of [
-    ["on the old file storage", (one) => (one.server(0).seal["storage_type"] = "file"), "I4"],
-    ["with an empty store", (one) => (one.server(0).seal["initialized"] = false), "F43"],
+    ["that runs on the old file storage", (one) => (one.server(0).seal["storage_type"] = "file"), "I4"],
+    ["with an uninitialised store", (one) => (one.server(0).seal["initialized"] = false), "F43"],
     ["that waits for a seal migration", (one) => (one.server(0).seal["migration"] = true), "F43"],
     ["in stage harden's seal migration", (one) => one.journal(...LANDED, ["seal-migration", "act"]), "I45"],
     ["that the cutover has stopped", (one) => one.journal(["stop", "act"]), "F72"],
-    ["whose writes a rollback discards", (one) => one.journal(["rollback-begin", "act"]), "F43"],
+    ["whose writes a rollback is discarding", (one) => one.journal(["rollback-begin", "act"]), "F43"],
   ] satisfies [string, (one: OperatedCluster) => unknown, string][])
     it(`sends no key to a server ${name}`, async () => {
       const cluster = restarted([0], 1);
@@ -99,12 +99,12 @@ describe("the command unseal", () => {
 
   for (const [name, config, entries] of [
     [
-      "that a restore has not stopped yet",
+      "that a migration by restore has not stopped yet",
       { carry: "restore", snapshot: { file: "a.snap", from: "source" } },
       [["stop", "act"]],
     ],
     [
-      "that stays on Raft after a refused rollback",
+      "that stays on Raft because the rollback only goes back to one node",
       {},
       [
         ["rollback-stop", "done"],
@@ -125,13 +125,13 @@ describe("the command unseal", () => {
     assert.deepEqual(cluster.events, []);
   });
 
-  it("leaves a follower to stage replicas", async () => {
+  it("sends no key to a follower that stage replicas is still adding", async () => {
     const cluster = restarted([2]).journal(["follower-2", "act"]);
     await refuses(unseal(cluster.command()), "F43", /stage replicas decides/);
     assert.deepEqual(cluster.events, []);
   });
 
-  it("only waits for auto-unseal, and then points to the log", async () => {
+  it("sends no key to a server with auto-unseal, and points to its log if it stays sealed", async () => {
     const cluster = restarted([0], 1);
     Object.assign(cluster.server(0).seal, { type: "transit", recovery_seal: true });
     await assert.rejects(
@@ -141,7 +141,7 @@ describe("the command unseal", () => {
     assert.deepEqual(cluster.events, []);
   });
 
-  it("lets a hook go first", async () => {
+  it("sends no key if the pod's postStart hook unseals the server in time", async () => {
     const cluster = restarted([1]);
     cluster.fixture.patch(podPath(1), {
       spec: { containers: [{ name: "openbao", lifecycle: { postStart: {} } }] },
@@ -150,7 +150,7 @@ describe("the command unseal", () => {
     await sendsKeysTo(cluster, []);
   });
 
-  it("asks the key holders once stage harden has given them shares", async () => {
+  it("asks the key holders, and sends no key itself, once stage harden has given them shares", async () => {
     const cluster = restarted([1]).journal(...LANDED, ["harden-shares", "done"]);
     await assert.rejects(unseal(cluster.command()), /for the key holders to unseal openbao-1/);
     assert.match(cluster.said.join(), /exec -it openbao-1 -c openbao -- bao operator unseal/);

@@ -7,7 +7,10 @@ import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
 import { WATCHER_FILE } from "../../../../components/run/unwatched";
 import { tempFolder } from "../../../support/tempFolder";
 
-/** Writes output until it is interrupted or nobody watches, and notes which of the two has happened. */
+/**
+ * A fake Pulumi that writes output until it is interrupted or the watcher file is gone, and records which
+ * happened.
+ */
 const PULUMI = `#!/bin/sh
 trap 'echo interrupted > ended; exit 1' INT
 n=0
@@ -18,11 +21,19 @@ while [ $((n += 1)) -le 400 ]; do
 done
 `;
 
-describe("Pulumi under the stage command", () => {
+describe("the Pulumi process that the stage command starts", () => {
   const cases: readonly (readonly [string, (child: Child) => void, string])[] = [
-    ["survives a hang-up, and is told of it", ({ pid }) => process.kill(-pid!, "SIGHUP"), "unwatched"],
-    ["survives a closed pipe, and is told of it", ({ stdout }) => stdout.destroy(), "unwatched"],
-    ["gets Ctrl-C", ({ pid }) => process.kill(-pid!, "SIGINT"), "interrupted"],
+    [
+      "survives a terminal hang-up, and is told that nobody watches any more",
+      ({ pid }) => process.kill(-pid!, "SIGHUP"),
+      "unwatched",
+    ],
+    [
+      "survives a closed output pipe, and is told that nobody watches any more",
+      ({ stdout }) => stdout.destroy(),
+      "unwatched",
+    ],
+    ["receives the user's Ctrl-C", ({ pid }) => process.kill(-pid!, "SIGINT"), "interrupted"],
   ];
   for (const [title, disturb, ended] of cases)
     it(title, async () => {

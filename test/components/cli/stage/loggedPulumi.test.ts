@@ -9,7 +9,7 @@ import { tempFolder } from "../../../support/tempFolder";
 describe("runPulumi", () => {
   keepEnvironment("PULUMI_SKIP_UPDATE_CHECK");
 
-  it("skips Pulumi's update check, unless the user has set that variable", async () => {
+  it("skips Pulumi's update check, unless the user has set PULUMI_SKIP_UPDATE_CHECK", async () => {
     const PATH = tempFolder("pulumi");
     writeFileSync(join(PATH, "pulumi"), '#!/bin/sh\n[ "$PULUMI_SKIP_UPDATE_CHECK" = "$1" ]\n', {
       mode: 0o755,
@@ -20,7 +20,7 @@ describe("runPulumi", () => {
     assert.equal(await runPulumi(["false"], { PATH }, "ignore"), 0);
   });
 
-  it("answers Ctrl-Z with a message, but only while Pulumi runs", async () => {
+  it("answers Ctrl-Z with a message instead of pausing, but only while Pulumi runs", async () => {
     const PATH = tempFolder("pulumi");
     writeFileSync(join(PATH, "pulumi"), "#!/bin/sh\n", { mode: 0o755 });
     const running = runPulumi([], { PATH }, "ignore");

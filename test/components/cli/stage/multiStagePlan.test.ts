@@ -10,7 +10,7 @@ function planned(stage: Stage, position: Position): string {
 }
 
 describe("the stages of a multi-stage run", () => {
-  it("are those that have not passed, and always the requested one", () => {
+  it("are those that have not passed yet, and always include the requested stage", () => {
     assert.equal(planned("cutover", positionAt("network", 0)), "network backup cutover");
     assert.equal(planned("verify", positionAt("cutover", 2)), "cutover replicas verify");
     assert.equal(planned("verify", positionAt("verify", 5)), "verify");
@@ -25,12 +25,12 @@ describe("the stages of a multi-stage run", () => {
     assert.match(planned("verify", lostJournal), /the config of stack prod says "land"/);
   });
 
-  it("never set the config back before a stage that has passed", () => {
+  it("are refused if the requested stage comes before a stage that has already passed", () => {
     assert.match(planned("network", positionAt("backup", 2)), /you asked for stage "network"/);
     assert.match(planned("verify", positionAt("land", 6)), /you asked for stage "verify"/);
   });
 
-  it("include neither land nor harden together with another stage, and name a command that runs", () => {
+  it("never combine land or harden with another stage, and the refusal names the command to run first", () => {
     for (const position of [positionAt("network", 0), positionAt("verify", 4), positionAt("land", 3)]) {
       for (const stage of ["land", "harden"] as const)
         assert.match(planned(stage, position), /Run this first: npm run stage -- prod verify$/);
@@ -39,7 +39,7 @@ describe("the stages of a multi-stage run", () => {
     assert.match(planned("harden", positionAt("verify", 5)), /Run this first: npm run stage -- prod land$/);
   });
 
-  it("begin with the configured stage if the journal cannot be read, and do not reach land", () => {
+  it("begin with the configured stage if the journal cannot be read, in which case stage land is refused", () => {
     const unread = (configured: Stage) => ({ ...positionAt(configured, 0), stages: [] });
     assert.equal(planned("verify", unread("cutover")), "cutover replicas verify");
     assert.match(planned("land", unread("verify")), /the journal cannot be read.* npm run status -- prod$/);

@@ -10,7 +10,7 @@ import type { Decision } from "../../../../components/gate/approval/decisions";
 const VERIFY: StageArguments = { stack: "prod", stage: "verify", yes: false, json: false, verbose: false };
 const ALL = ["network", "backup", "cutover", "replicas", "verify"];
 
-/** Pulumi with a config file that `--config` changes, and a screen for each stage. */
+/** A fake Pulumi whose configured stage follows its arguments, and which has a screen for each stage. */
 class MultiStagePulumi extends FakePulumi {
   override position = positionAt("network", 0);
   readonly updated: string[] = [];
@@ -19,7 +19,7 @@ class MultiStagePulumi extends FakePulumi {
   screens: Partial<Record<Stage, Partial<Screen>>> = {};
   answers: (string | undefined)[] = [];
   fails: Stage | undefined;
-  /** Each of these blocks the preview until it is decided. */
+  /** The open decisions. Each of them blocks the preview until the user has made it. */
   open: Decision["id"][] = [];
   override requestsRollback = () => this.shortCalls().includes("set rollback=keep-writes");
 
@@ -88,7 +88,7 @@ describe("a multi-stage run", () => {
     ]);
   });
 
-  it("repeats only the rows about the outage before its second question", async () => {
+  it("repeats only the briefing's rows about the outage when it asks before the cutover", async () => {
     io.screens = { cutover: { outage: ["the outage"] } };
     await runMultiStage(VERIFY, io);
     assert.match(io.text(), /Stage cutover \(3 of 5\)\n+the outage\nStage replicas/);
@@ -99,7 +99,7 @@ describe("a multi-stage run", () => {
     assert.deepEqual(io.discardedAfter, ["backup"]);
   });
 
-  it("changes nothing after a no to the first question", async () => {
+  it("changes nothing if the user answers no to the first question", async () => {
     io.position = positionAt("network", 1);
     io.answers = ["no"];
     assert.equal(await runMultiStage(VERIFY, io), 10);
@@ -128,14 +128,14 @@ describe("a multi-stage run", () => {
     assert.deepEqual([io.updated, io.questions], [ALL.slice(2), ["cutover? Type yes: "]]);
   });
 
-  it("stops at a stage that fails", async () => {
+  it("stops at a stage that fails, and says that the same command continues", async () => {
     io.fails = "backup";
     assert.equal(await runMultiStage(VERIFY, io), 1);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 2), ["errors", "status"]]);
     assert.match(io.text(), CONTINUE);
   });
 
-  it("shows all findings of a later preview that blocks", async () => {
+  it("stops, and shows all findings, if the gate blocks the preview of a later stage", async () => {
     io.screens = { replicas: { question: undefined } };
     assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 3), ["status"]]);
@@ -149,7 +149,7 @@ describe("a multi-stage run", () => {
     assert.match(io.text(), CONTINUE);
   });
 
-  it("shows a new warning once, and changes that differ from the approved ones", async () => {
+  it("shows a warning that is new in a later stage once, and shows the changes again if they differ from the approved ones", async () => {
     const [old, late] = ["old", "late"].map((key) => ({ key, lines: [`- ${key}`] }));
     io.screens = {
       network: { warnings: [old!] },
@@ -161,7 +161,7 @@ describe("a multi-stage run", () => {
     assert.match(io.text(), /other changes\n\nbriefing of cutover/);
   });
 
-  it("asks again if the config or the cluster is no longer the approved one", async () => {
+  it("asks again if the config or the Kubernetes context has changed since the approval", async () => {
     io.screens = { backup: { subject: "another" } };
     io.answers = ["yes", "no"];
     assert.equal(await runMultiStage(VERIFY, io), 10);
@@ -169,19 +169,19 @@ describe("a multi-stage run", () => {
     assert.match(io.text(), /findings of backup\n\nThe config or the Kubernetes context has changed/);
   });
 
-  it("advances the config to stage land after the only question, and writes the report", async () => {
+  it("asks once for stage land, then sets that stage in the config, and writes the report", async () => {
     io.position = positionAt("verify", 5);
     assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 0);
     assert.deepEqual(io.shortCalls(), ["draft stage=land", "preview", "set stage=land", "up"]);
     assert.deepEqual([io.questions, io.ends], [["land? Type yes: "], ["report", "status"]]);
   });
 
-  it("refuses stage land before it starts Pulumi, if that is too early", async () => {
+  it("refuses stage land without starting Pulumi if the earlier stages have not passed", async () => {
     assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 10);
     assert.deepEqual(io.calls, []);
   });
 
-  it("starts again after a finished rollback", async () => {
+  it("starts again from the first stage after a finished rollback", async () => {
     io.position = { ...positionAt("verify", 0), isRolledBack: true };
     assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual(io.updated, ALL);
@@ -215,13 +215,13 @@ describe("a multi-stage run", () => {
   });
 });
 
-describe("the decisions of a multi-stage run", () => {
+describe("a multi-stage run with findings that the user can resolve by a decision", () => {
   const DECISIONS = ["one-node", "retain-volume", "no-rehearsal"] as const;
   let io: MultiStagePulumi;
   beforeEach(() => (io = Object.assign(new MultiStagePulumi().withStackFile(), { open: [...DECISIONS] })));
   afterEach(() => assert.deepEqual(io.left(), []));
 
-  it("replace the refusal, and are followed by a new preview and the usual question", async () => {
+  it("asks for the decisions instead of refusing, and then previews again and asks the usual question", async () => {
     assert.equal(await runMultiStage(VERIFY, io), 0);
     assert.deepEqual(io.questions.slice(0, 4), [
       ...DECISIONS.map((id) => `${id}? [y/n] `),
@@ -231,14 +231,14 @@ describe("the decisions of a multi-stage run", () => {
     assert.doesNotMatch(io.text(), /the refusal|Only your answers/);
   });
 
-  it("are asked once, and a no leaves the finding", async () => {
+  it("asks for each decision once, and still shows the refusal if the user declines one", async () => {
     io.answers = ["n", "Y", undefined];
     assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.decided, io.questions.length, io.updated], [["retain-volume"], 3, []]);
     assert.match(io.text(), /the refusal\nOnly your answers above have taken effect/);
   });
 
-  it("are not made by Enter, or by any other word", async () => {
+  it("takes neither Enter nor an unrelated word as a yes", async () => {
     Object.assign(io, { open: ["one-node"], answers: ["", "yellow", ""] });
     assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.deepEqual([io.decided, io.shortCalls()], [[], ["preview"]]);
@@ -246,11 +246,29 @@ describe("the decisions of a multi-stage run", () => {
 
   const [OFFER, WAIVER, START] = ["Rehearse now? [y/n] ", "no-rehearsal? [y/n] ", "network? Type yes: "];
   for (const [title, answers, result, questions, code] of [
-    ["go on after a rehearsal", ["y"], "counts", [OFFER, START], 0],
-    ["offer the waiver after a no to the rehearsal", ["n", "y"], undefined, [OFFER, WAIVER, START], 0],
-    ["offer the waiver after a failed rehearsal", ["y", "y"], "fails", [OFFER, WAIVER, START], 0],
-    ["do not repeat a rehearsal that the gate rejects", ["y", "y"], "differs", [OFFER, WAIVER, START], 0],
-    ["change nothing after a no to both", ["n", "n"], undefined, [OFFER, WAIVER], 10],
+    ["continues without a waiver after a rehearsal that has passed", ["y"], "counts", [OFFER, START], 0],
+    [
+      "offers the waiver if the user declines the rehearsal",
+      ["n", "y"],
+      undefined,
+      [OFFER, WAIVER, START],
+      0,
+    ],
+    ["offers the waiver after a failed rehearsal", ["y", "y"], "fails", [OFFER, WAIVER, START], 0],
+    [
+      "offers the waiver, and no second rehearsal, if the gate rejects the rehearsal's evidence",
+      ["y", "y"],
+      "differs",
+      [OFFER, WAIVER, START],
+      0,
+    ],
+    [
+      "changes nothing if the user declines both the rehearsal and the waiver",
+      ["n", "n"],
+      undefined,
+      [OFFER, WAIVER],
+      10,
+    ],
   ] as const)
     it(title, async () => {
       let rehearsals = 0;
@@ -267,7 +285,7 @@ describe("the decisions of a multi-stage run", () => {
       );
     });
 
-  it("offer no rehearsal that could not start", async () => {
+  it("does not offer a rehearsal that could not start, and says why", async () => {
     Object.assign(io, { open: ["no-rehearsal"], rehearsalCluster: () => "built" });
     io.rehearsalObstacle = () => ["no bao 2.6.2"];
     await runMultiStage({ ...VERIFY, stage: "network" }, io);
@@ -275,19 +293,19 @@ describe("the decisions of a multi-stage run", () => {
     assert.match(io.text(), /cannot start:\nno bao 2.6.2/);
   });
 
-  it("are not denied after a no to the run", async () => {
+  it("says that the decisions have taken effect if the user then declines the run itself", async () => {
     Object.assign(io, { open: ["retain-volume"], answers: ["y", "no"] });
     await runMultiStage(VERIFY, io);
     assert.match(io.text(), /Stage network was not started.\nOnly your answers/);
   });
 
-  it("leave the finding if the cluster refuses the change", async () => {
+  it("shows the error and the refusal if the cluster rejects a decision's change", async () => {
     io.applyDecision = () => Promise.reject(new Error("forbidden"));
     assert.equal(await runMultiStage(VERIFY, io), 10);
     assert.match(io.text(), /That change failed: forbidden\nthe refusal$/);
   });
 
-  it("are not asked with --yes, with --json or without a terminal", async () => {
+  it("asks for no decision with --yes, with --json or without a terminal", async () => {
     const network = { ...VERIFY, stage: "network" } as const;
     assert.equal(await runMultiStage({ ...network, yes: true }, io), 10);
     assert.equal(await runMultiStage({ ...network, json: true }, io), 10);

@@ -48,8 +48,8 @@ function followed(...events: object[]) {
   return { lines: lines.map(squeezed), working: squeezed(working.at(-1)), errors: [...progress.errors] };
 }
 
-describe("the progress of a stage", () => {
-  it("wraps sentences, and never a command or text to copy", () => {
+describe("the progress display of a stage", () => {
+  it("wraps long sentences, but never a command or other text to copy", () => {
     const [sentence, command] = ["word ".repeat(40).trim(), `kubectl patch pv ${"one ".repeat(40).trim()}`];
     const { lines } = followed(writes("ending", `${sentence}\n${sentence}\n  ${command}`));
     assert.equal(lines.pop(), command);
@@ -105,7 +105,7 @@ describe("the progress of a stage", () => {
     );
   });
 
-  it("has one line for each step that runs, also for those in the process of step stop", () => {
+  it("has one line for each step that does work, including those that run within the process of step stop", () => {
     const { lines } = followed(
       ...[
         begins("pause", "same"),
@@ -123,7 +123,7 @@ describe("the progress of a stage", () => {
     ]);
   });
 
-  it("says so where a step has found its work done", () =>
+  it('shows "nothing to do" for a step that has found its work already done', () =>
     assert.deepEqual(
       followed(
         begins("stop", "update"),
@@ -139,7 +139,7 @@ describe("the progress of a stage", () => {
     assert.equal(followed(begins("file-copy"), ends("file-copy")).lines.length, 1);
   });
 
-  it("shows how far a step is in its own line", () => {
+  it("shows a step's progress message within the line of the running step", () => {
     const { lines, working } = followed(
       begins("carry"),
       writes("carry", "4100 of 6184 keys copied, about 1 s left", { type: "progress" }),
@@ -150,7 +150,7 @@ describe("the progress of a stage", () => {
     );
   });
 
-  it("puts the command for people alone on its line, and repeats it only when all must type again", () => {
+  it("shows the key holders' unseal command on a line of its own, and repeats it only if all must enter their shares again", () => {
     const commands = (...events: object[]) =>
       followed(begins("unseal-0"), ...events).lines.filter(
         (line) => line === "kubectl -n vault exec -it bao-0 -- bao operator unseal",
@@ -160,17 +160,17 @@ describe("the progress of a stage", () => {
     assert.equal(commands(request(0), request(1, true)), 2);
   });
 
-  it("keeps every other message, as text", () => {
+  it("shows a step's ordinary message, with control characters replaced", () => {
     assert.deepEqual(followed(begins("land-git"), writes("land-git", "keep\u0007 these:\nserver:")).lines, [
       "keep? these:",
       "server:",
     ]);
   });
 
-  it("leaves a note to Pulumi's log", () =>
+  it("does not show a message of type note, which is only for Pulumi's log", () =>
     assert.deepEqual(followed(begins("trial"), writes("trial", "one\ntwo", { type: "note" })).lines, []));
 
-  it("lists a step that does not apply only if it fails", () => {
+  it("lists a skipped step only if it fails", () => {
     const skips = [begins("failover-drill"), writes("failover-drill", "one node", { type: "skipped" })];
     assert.deepEqual(followed(...skips, ends("failover-drill")).lines, []);
     assert.deepEqual(followed(...skips, { resOpFailedEvent: metadata("failover-drill") }).lines, [
@@ -178,7 +178,7 @@ describe("the progress of a stage", () => {
     ]);
   });
 
-  it("displays a message by its type, whatever its words are", () => {
+  it("chooses how to show a message by its type, and not by its wording", () => {
     const { lines, working } = followed(
       begins("stop"),
       writes("stop", "waiting for Flux"),
@@ -190,14 +190,14 @@ describe("the progress of a stage", () => {
     );
   });
 
-  it("shows the readable output of a step that died without a reason", () => {
+  it("shows the readable output of a step that was killed before it could report a reason", () => {
     const text = written((output) => output.message("stop", { type: "message" }, "log"));
     assert.deepEqual(followed(logs(`signal: killed:\n${text}Out of memory`, "error")).errors, [
       "signal: killed:\nstop: log\nOut of memory",
     ]);
   });
 
-  it("takes a step's own reason from Pulumi's error, and leaves out what Pulumi adds", () => {
+  it("extracts a step's own reason from Pulumi's error, and leaves out what Pulumi adds", () => {
     const text = written((output) => {
       output.message("stop", { type: "message" }, "log");
       output.failure("stop", "refused", "no room [F33]", PLACE);
@@ -217,12 +217,12 @@ describe("the progress of a stage", () => {
 });
 
 describe("the help after a failure", () => {
-  it("links the section of the step that has failed", () => {
+  it("links to the failed step's section in docs/steps.md", () => {
     assert.equal(helpLines([], "follower-2")[0], "About this step: docs/steps.md#follower-n");
     assert.equal(helpLines([], "unseal-0")[0], "About this step: docs/steps.md#unseal-0");
   });
 
-  it("names the place of each code once, and the page of symptoms", () => {
+  it("links to each hazard code in the errors once, and to the troubleshooting page", () => {
     assert.deepEqual(helpLines(["no key [F24]; changed [F26]", "again [F24], in waivers[0]"]), [
       "About F24: docs/codes.md#f24",
       "About F26: docs/codes.md#f26",

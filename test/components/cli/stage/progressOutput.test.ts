@@ -3,10 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { createProgressOutput } from "../../../../components/cli/stage/progressOutput";
 import { simulateTime } from "../../../support/simulatedTime";
 
-describe("the progress of a run in a log", () => {
+describe("the progress output of a run without a terminal", () => {
   simulateTime();
 
-  it("has the running step once it has been silent for 30 s, however long Pulumi took to reach it", async () => {
+  it("prints the running step after 30 s of silence, and does not count the time before Pulumi reached that step", async () => {
     const written: string[] = [];
     const stream = { write: (text: string) => written.push(text) };
     const output = createProgressOutput(stream as unknown as NodeJS.WriteStream);

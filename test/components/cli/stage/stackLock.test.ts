@@ -8,8 +8,8 @@ const LOCK = { url: "file:///state/a.json", host: hostname(), pid: 99999999, tim
 const ALIVE = { holder: runIdentity(process.pid), time: at(-5) };
 const DEAD = { ...ALIVE, holder: ALIVE.holder.replace(/\/\d+-/, `/${LOCK.pid}-`) };
 
-describe("Pulumi's lock", () => {
-  it("is read from Pulumi's error, but only if every owner is listed", () => {
+describe("Pulumi's lock on the stack", () => {
+  it("is parsed from Pulumi's error, but only if the error lists every lock", () => {
     const error = (count: number) =>
       `error: the stack is currently locked by ${count} lock(s). Either wait for the other process(es) to end\n` +
       "  s3://b/a.json: created by ann@corp@laptop (pid 7) at 2026-01-02T03:04:05+01:00";
@@ -20,13 +20,13 @@ describe("Pulumi's lock", () => {
     assert.equal(parseLocks("error: update failed"), undefined);
   });
 
-  it("is dead if its run has left a trace of this machine, or if it is older than the boot", () => {
+  it("counts as stale if its ended process is recorded as a run on this machine, or if it is older than the last boot", () => {
     assert.ok(isDeadLock(LOCK, [DEAD], []));
     assert.ok(isDeadLock(LOCK, [], [DEAD]));
     assert.ok(isDeadLock({ ...LOCK, time: "2001-01-01T00:00:00Z" }, [], []));
   });
 
-  it("is kept if its process may be alive", () => {
+  it("does not count as stale if its process may still be alive", () => {
     const container = { ...DEAD, holder: DEAD.holder.replace(/#\w+/, "#other") };
     const earlier = { ...DEAD, time: at(-600) };
     assert.ok(!isDeadLock({ ...LOCK, host: "another" }, [DEAD], [DEAD]));

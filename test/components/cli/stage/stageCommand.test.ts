@@ -17,11 +17,11 @@ function canUndoAlone(delivery: string): boolean {
 }
 
 describe("--undo-on-failure", () => {
-  it("starts no rollback that would wait for the user's values during the outage", () => {
+  it("starts no rollback with delivery external, because that would wait for the user's values during the outage", () => {
     assert.equal(canUndoAlone("external"), false);
   });
 
-  it("rolls back if this program applies the values", () => {
+  it("can roll back with Flux, Helm and Argo CD, where this program applies the values", () => {
     assert.deepEqual(["flux", "helm", "argocd"].map(canUndoAlone), [true, true, true]);
   });
 });

@@ -14,7 +14,7 @@ describe("npm run stage", () => {
   let fixture: FakePulumi;
   beforeEach(() => (fixture = new FakePulumi()));
   afterEach(() => {
-    // An approval is used once, or over.
+    // No saved plan may remain, because an approval is valid for one run only.
     assert.deepEqual(fixture.left(), []);
     rmSync(fixture.folder, { recursive: true });
   });
@@ -30,13 +30,13 @@ describe("npm run stage", () => {
       fixture.openOutage = async () => (ends === 0 ? { end } : undefined);
     });
 
-    it("ends the outage without Pulumi, and then continues with it", async () => {
+    it("ends the outage without Pulumi, and then continues the stage with Pulumi", async () => {
       assert.equal(await runStage(WANTED, fixture), 0);
       assert.deepEqual([ends, verbs()], [1, ["preview", "preview", "up"]]);
       assert.match(fixture.questions[0]!, /without Pulumi/);
     });
 
-    it("does nothing without a yes, and names the takeover", async () => {
+    it("does nothing unless the user confirms, and points to the troubleshooting section on Pulumi", async () => {
       fixture.answer = "no";
       assert.equal(await runStage(WANTED, fixture), 1);
       assert.deepEqual([ends, verbs()], [0, ["preview"]]);
@@ -44,7 +44,7 @@ describe("npm run stage", () => {
     });
   });
 
-  it("goes forward again after a way back, and changes the config only after the yes", async () => {
+  it("starts the migration again after a rollback, and changes the config only after the user has confirmed", async () => {
     Object.assign(fixture.withStackFile(), { takenBack: true, stageInFile: "verify" });
     assert.equal(await runStage(WANTED, fixture), 0);
     const settings = ["stage=backup", "rollback=false"];
@@ -56,7 +56,7 @@ describe("npm run stage", () => {
     ]);
   });
 
-  it("does not go forward after a way back with --yes: nobody has reviewed that", async () => {
+  it("does not change the config to start again after a rollback with --yes, because nobody has reviewed that", async () => {
     fixture.takenBack = true;
     await runStage({ ...WANTED, yes: true }, fixture);
     assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
@@ -68,27 +68,27 @@ describe("npm run stage", () => {
     [true, 0, true, []],
     [false, 1, true, []],
   ] as const)
-    it(`${more.length > 0 ? "undoes" : "leaves"} a cutover that ended with ${upCode}, the server ${down ? "down" : "up"}, ${undoOnFailure ? "with" : "without"} --undo-on-failure`, async () => {
+    it(`${more.length > 0 ? "rolls back" : "does not roll back"} a cutover that exited with ${upCode} and left the server ${down ? "down" : "up"}, ${undoOnFailure ? "with" : "without"} --undo-on-failure`, async () => {
       Object.assign(fixture, { upCode, down, configStage: "cutover" });
       assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure }, fixture), upCode);
       assert.deepEqual(fixture.shortCalls(), ["preview", "up", ...more]);
     });
 
   for (const down of ["unreadable", "copying"])
-    it(`says that --undo-on-failure has done nothing if the cluster is ${down}`, async () => {
+    it(`says that --undo-on-failure has not rolled back if the cluster's state after the failure is "${down}"`, async () => {
       Object.assign(fixture, { upCode: 1, down, configStage: "cutover" });
       assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
       assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
       assert.match(fixture.said.at(-1)!, /has NOT rolled back[^]*npm run status -- prod$/);
     });
 
-  it("neither advises the same command nor rolls back when the stack is locked", async () => {
+  it("only shows the errors, and does not roll back, if the update failed because the stack is locked", async () => {
     Object.assign(fixture, { upCode: 1, down: true, configStage: "cutover", isLocked: () => true });
     assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
     assert.deepEqual([...fixture.shortCalls(), ...fixture.ends], ["preview", "up", "errors"]);
   });
 
-  it("runs the cutover after a warning if --undo-on-failure would need the user, and starts no rollback", async () => {
+  it("warns that --undo-on-failure has no effect with delivery external, runs the cutover, and starts no rollback", async () => {
     Object.assign(fixture, { upCode: 1, down: true, configStage: "cutover", canUndoAlone: () => false });
     assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
     assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
@@ -96,7 +96,7 @@ describe("npm run stage", () => {
     assert.doesNotMatch(fixture.said.join("\n"), /a rollback starts at once/);
   });
 
-  it("previews with a saved plan, asks, and carries out that plan", async () => {
+  it("saves the preview's plan, asks, and then runs the update with that plan", async () => {
     assert.equal(await runStage(WANTED, fixture), 0);
     const [preview, up] = fixture.calls;
     assert.deepEqual(preview!.slice(0, 3), ["preview", "--stack", "prod"]);
@@ -105,7 +105,7 @@ describe("npm run stage", () => {
     assert.deepEqual(fixture.seenByUp, [true, true]);
   });
 
-  it("does nothing when the answer is not yes, or nobody can answer", async () => {
+  it('does nothing unless the answer is exactly "yes", or if there is no terminal', async () => {
     for (const answer of ["no", "", "y", "YES", undefined]) {
       fixture.answer = answer;
       assert.equal(await runStage(WANTED, fixture), 10);
@@ -117,13 +117,13 @@ describe("npm run stage", () => {
     assert.match(fixture.said.at(-1)!, /^Nothing was done, because nobody answered/);
   });
 
-  it("does not ask with --yes", async () => {
+  it("does not ask for confirmation with --yes", async () => {
     fixture.answer = undefined;
     assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 0);
     assert.deepEqual(verbs(), ["preview", "up"]);
   });
 
-  it("stops at a gate that blocks, and at a program that never came to it", async () => {
+  it("runs no update if the gate blocks, or if the preview failed before the gate ran", async () => {
     fixture.previewCode = 255;
     assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
     fixture.gateRan = false;
@@ -131,8 +131,8 @@ describe("npm run stage", () => {
     assert.deepEqual(verbs(), ["preview", "preview"]);
   });
 
-  it("does not take the gate of an earlier preview for this one's (F64)", async () => {
-    // A run that was killed leaves its files.
+  it("does not mistake the gate's result from an earlier preview for that of this preview (F64)", async () => {
+    // A run that was killed leaves its files behind.
     const stale = { format: 1, stack: "prod", stage: "backup", takenAt: "t", facts: {}, report: {} };
     mkdirSync(join(fixture.folder, PLANS));
     writeFileSync(join(fixture.folder, PLANS, "prod-backup.world.json"), JSON.stringify(stale));
@@ -141,7 +141,7 @@ describe("npm run stage", () => {
     assert.ok(!verbs().includes("up"));
   });
 
-  it("carries out only the stage that the reviewed config names (F64)", async () => {
+  it("refuses the requested stage if the previewed config names another stage (F64)", async () => {
     fixture.configStage = "cutover";
     assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
     assert.deepEqual(verbs(), ["preview"]);
@@ -168,34 +168,34 @@ describe("npm run stage", () => {
     assert.deepEqual(fixture.questions, ["Stop the server of a / b / c? Type yes: "]);
   });
 
-  it("says nothing after the findings of a gate that blocks", async () => {
+  it("prints nothing after the findings if the gate blocks", async () => {
     fixture.previewCode = 255;
     fixture.screen = { findings: ["a problem"], briefing: [] };
     assert.equal(await runStage(WANTED, fixture), 10);
     assert.deepEqual([fixture.said, fixture.ends], [["a problem"], []]);
   });
 
-  it("refuses a stage that the config does not name, and leaves the config as it is", async () => {
+  it("refuses, without starting Pulumi, a stage that the stack's file does not name", async () => {
     fixture.stageInFile = "network";
     assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
     assert.equal(await runStage(WANTED, fixture), 10);
     assert.deepEqual(verbs(), []);
   });
 
-  it("ends with the status, and from stage land on writes the report first", async () => {
+  it("ends with the status, and writes the report before it in stage land", async () => {
     await runStage(WANTED, fixture);
     fixture.configStage = "land";
     await runStage({ ...WANTED, stage: "land" }, fixture);
     assert.deepEqual(fixture.ends, ["status", "report", "status"]);
   });
 
-  it("says that an update failed", async () => {
+  it("shows the errors and the status, and exits with 1, if the update fails", async () => {
     fixture.upCode = 255;
     assert.equal(await runStage(WANTED, fixture), 1);
     assert.deepEqual(fixture.ends, ["errors", "status"]);
   });
 
-  it("--json prints the gate's report alone, blocked or not, and carries nothing out", async () => {
+  it("prints only the gate's report with --json, whether the gate blocks or not, and runs no update", async () => {
     assert.equal(await runStage({ ...WANTED, json: true }, fixture), 0);
     fixture.previewCode = 255;
     assert.equal(await runStage({ ...WANTED, json: true }, fixture), 10);
@@ -222,7 +222,7 @@ describe("a question on the terminal", () => {
     assert.deepEqual(await ask(true, "secret\r"), { answer: "secret", shown: "Question: \n" });
   });
 
-  it("is not answered by discarded lines, nor by the beginning of one", async () => {
+  it("ignores complete and partial lines that were typed before it was asked", async () => {
     const terminal = streams(true);
     terminal.input.write("yes\r\rye");
     await discardTypedAhead(terminal);
@@ -241,8 +241,8 @@ describe("a question on the terminal", () => {
   });
 });
 
-describe("arguments of npm run stage", () => {
-  it("are a stack, a stage and known flags", () => {
+describe("the arguments of npm run stage", () => {
+  it("are accepted if they are a stack, a stage and known flags", () => {
     assert.deepEqual(parseStageArguments(["prod", "backup"]), WANTED);
     assert.equal(parseStageArguments(["prod", "backup", "--verbose"]).verbose, true);
     assert.equal(
@@ -251,7 +251,7 @@ describe("arguments of npm run stage", () => {
     );
   });
 
-  it("are refused with the usage otherwise", () => {
+  it("are refused with the usage text if they are missing, unknown, contradictory or an invalid stack name", () => {
     for (const argv of [
       [],
       ["prod"],

@@ -25,11 +25,11 @@ const rollingBack = (rollbackMode?: string): Row[] => [
 ];
 
 describe("the steps that end an outage without Pulumi", () => {
-  it("are those of the cutover from the stop to the unseal", () => {
+  it("are the cutover's steps from stop to unseal-0 if the cutover has stopped the server", () => {
     assert.deepEqual(stepsAfter(STOPPED), ["stop", "carry", "flip", "roll", "unseal-0"]);
   });
 
-  it("are those of a rollback that has begun, up to its unseal", () => {
+  it("are the rollback's steps up to rollback-unseal if a rollback has begun", () => {
     assert.equal(
       stepsAfter(rollingBack("keep-writes"), { rollback: "keep-writes" }).at(-1),
       "rollback-unseal",
@@ -37,13 +37,13 @@ describe("the steps that end an outage without Pulumi", () => {
     assert.equal(stepsAfter(rollingBack(), { rollback: "true" }).at(-1), "rollback-unseal");
   });
 
-  it("begin only a rollback that keeps every write", () => {
+  it("start a new rollback only if it keeps every write, and never change a rollback to discarding them", () => {
     assert.equal(stepsAfter(STOPPED, { rollback: "keep-writes" })[0], "rollback-begin");
     assert.deepEqual(stepsAfter(STOPPED, { rollback: "true" }), []);
     assert.deepEqual(stepsAfter(rollingBack("keep-writes"), { rollback: "true" }), []);
   });
 
-  it("are none outside an outage, or for a stage during a rollback", () => {
+  it("are none if there is no outage, or if the config asks for a stage during a rollback", () => {
     assert.deepEqual(stepsAfter(ON_RAFT, { rollback: "keep-writes" }), []);
     assert.deepEqual(stepsAfter(rollingBack("keep-writes")), []);
   });
