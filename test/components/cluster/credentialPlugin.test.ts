@@ -21,7 +21,7 @@ import { configOf } from "../../support/fixtures/gateFixture";
 import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
 
-describe("a kubeconfig with a credential plugin (F11)", () => {
+describe("the Kubernetes login through a credential plugin (F11)", () => {
   let folder: string;
   keepEnvironment("KUBECONFIG");
   let server: Server;
@@ -37,7 +37,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     await listen(server);
   });
 
-  /** A plugin that takes its time, and notes when it ended. */
+  /** Writes a kubeconfig with a plugin. By default the plugin is slow, and records when it ended. */
   const usePlugin = (
     answer: string,
     script = `sleep 0.3; date +%s%3N >> ${join(folder, "runs")}; echo '${answer}'`,
@@ -59,7 +59,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
   };
   const runs = () => readFileSync(join(folder, "runs"), "utf8").trim().split("\n").map(Number);
 
-  it("runs it once for all requests, and those that come later", async () => {
+  it("runs the plugin only once for concurrent and later requests", async () => {
     usePlugin('{"status":{"token":"example"}}');
     const kube = kubeClient(loadKubeConfig());
     const find = () => kube.find("/api/v1/namespaces/x");
@@ -70,7 +70,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.deepEqual([...seen], ["Bearer example"]);
   });
 
-  it("shares that run with the library's generated API clients", async () => {
+  it("runs the plugin only once for the generated API clients of the Kubernetes library, too", async () => {
     usePlugin('{"status":{"token":"example"}}');
     const api = loadKubeConfig().makeApiClient(CoreV1Api);
     await Promise.allSettled([api.readNamespace({ name: "x" }), api.readNamespace({ name: "y" })]);
@@ -92,7 +92,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.deepEqual([options.cert, options.key, options.headers, runs().length], ["cert", "key", {}, 2]);
   });
 
-  /** A plugin that needs OpenBao, which is down from its second run on. */
+  /** Uses a plugin that fails from its second run on, as if it needed OpenBao and OpenBao were down. */
   const useFailingPlugin = (status: object) =>
     usePlugin(
       "",
@@ -109,7 +109,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.deepEqual(runs(), [1]);
   });
 
-  it("keeps an expired credential if the plugin fails, and does not run it for each request", async () => {
+  it("keeps an expired credential if the plugin fails, and does not run the plugin again for each request", async () => {
     useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(-1) });
     const kube = kubeClient(loadKubeConfig());
     for (let n = 0; n < 4; n++) await kube.find("/api/v1/namespaces/x");
@@ -121,7 +121,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     [5, false, false],
     [120, true, false],
   ] as const)
-    it(`${refuses ? "refuses" : "allows"} a stop if a login of ${minutes} min cannot be renewed, and OpenBao is ${isAvailable ? "up" : "down"}`, async () => {
+    it(`${refuses ? "refuses" : "allows"} the server's stop if the login expires in ${minutes} min and cannot be renewed while OpenBao is ${isAvailable ? "up" : "down"}`, async () => {
       useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(minutes) });
       const config = loadKubeConfig();
       await config.applyToHTTPSOptions({});
@@ -138,7 +138,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.equal(await loginMinutes(loadKubeConfig()), 10);
   });
 
-  it("gives Helm the kept credential through a socket, and leaves no file", async () => {
+  it("gives Helm the cached credential through a socket, and leaves no file behind", async () => {
     useFailingPlugin({ token: "example" });
     const config = loadKubeConfig();
     await config.applyToHTTPSOptions({});
@@ -168,7 +168,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.match(report, /^The login to Kubernetes has failed: the credential plugin "sh"/);
   });
 
-  it("runs the plugin again after it has failed, whatever it printed", async () => {
+  it("runs the plugin again after it has failed, even if it printed a token", async () => {
     const marker = join(folder, "failed");
     usePlugin("", `echo '{"status":{"token":"example"}}'; [ -e ${marker} ] || { touch ${marker}; exit 1; }`);
     const config = loadKubeConfig();
@@ -178,7 +178,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.deepEqual(options.headers, { Authorization: "Bearer example" });
   });
 
-  it("has its answer before the gate's look begins, whose bounds are those of the API server", async () => {
+  it("completes before the gate begins to read the cluster, so that the plugin does not use up the gate's time limits", async () => {
     usePlugin('{"status":{"token":"example"}}');
     const config = configOf({});
     const { state, kube } = await runGate({ ok: true, config });
@@ -190,9 +190,9 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
   for (const [what, script] of [
     ["asks for a password", "read answer; sleep 1"],
     ["hangs", "exec sleep 100"],
-    ["hangs in a process of its own", "sleep 100 | cat"],
+    ["hangs in a child process", "sleep 100 | cat"],
   ] as const)
-    it(`ends a plugin that ${what}: nobody answers it while the server is down`, async () => {
+    it(`fails within a time limit if the plugin ${what}, because nobody can answer it during an outage`, async () => {
       usePlugin("", script);
       const config = loadKubeConfig();
       shareCredentialPlugin(config, 500);
@@ -203,7 +203,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
       assert.ok(performance.now() - started < 30_000);
     }).timeout(40_000);
 
-  it("takes a token that ended on its way for a moment's trouble, and no wait ends by it", async () => {
+  it("gets a new token, and continues a wait, if the API server rejects the old token", async () => {
     usePlugin(
       "",
       `echo x >> ${join(folder, "runs")}; echo '{"status":{"token":"'$(wc -l < ${join(folder, "runs")})'"}}'`,
@@ -219,7 +219,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     assert.equal(seen?.metadata?.name, "p");
   });
 
-  /** What the plugin finds in KUBERNETES_EXEC_INFO. */
+  /** Returns what the plugin receives in KUBERNETES_EXEC_INFO. */
   const toldTo = async (cluster: object, exec: object): Promise<unknown> => {
     const file = join(folder, "told");
     usePlugin("", `printf %s "$KUBERNETES_EXEC_INFO" > ${file}; echo '{"status":{"token":"$MINE"}}'`, {
@@ -233,7 +233,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
   };
 
   // The expected objects are what kubectl 1.32 gives a plugin with the same kubeconfig and no terminal.
-  it("tells the plugin what kubectl tells it", async () => {
+  it("gives the plugin the same KUBERNETES_EXEC_INFO as kubectl does", async () => {
     assert.deepEqual(await toldTo({}, { apiVersion: "client.authentication.k8s.io/v1" }), {
       kind: "ExecCredential",
       apiVersion: "client.authentication.k8s.io/v1",
@@ -241,7 +241,7 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     });
   });
 
-  it("tells the plugin the cluster where provideClusterInfo asks for it", async () => {
+  it("gives the plugin the cluster's details if provideClusterInfo is set", async () => {
     writeFileSync(join(folder, "ca.crt"), "example");
     const extension = { shoot: "a" };
     const extensions = [
@@ -269,14 +269,14 @@ describe("a kubeconfig with a credential plugin (F11)", () => {
     ["needs a terminal", { interactiveMode: "Always" }, /interactiveMode: Always.*IfAvailable/],
     ["is not installed", { command: "no-such-plugin", installHint: "get it at X" }, /not found: get it at X/],
   ] as const)
-    it(`says so at once when the plugin ${what}`, async () => {
+    it(`fails at once, and gives the reason, if the plugin ${what}`, async () => {
       usePlugin("", "", { exec });
       const kube = kubeClient(loadKubeConfig());
       await assert.rejects(kube.find("/api/v1/namespaces/x"), words);
       kube.close();
     });
 
-  it("shows nothing of what the plugin said when it fails, in a port-forward neither", async () => {
+  it("does not reveal the output of a failed plugin, even in the error of a port-forward", async () => {
     usePlugin("hidden");
     await assert.rejects(
       openPodSocket(loadKubeConfig(), "openbao", "openbao-0", 8200),

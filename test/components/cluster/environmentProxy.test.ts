@@ -8,7 +8,7 @@ import { tempFolder } from "../../support/tempFolder";
 
 const PROXY = "http://proxy:3128";
 
-describe("a kubeconfig without a proxy-url, where HTTPS_PROXY is set (F11)", () => {
+describe("the API server, if the environment sets a proxy (F11)", () => {
   const proxyOf = (server: string, env: NodeJS.ProcessEnv, proxyUrl?: string) => {
     const config = new KubeConfig();
     const cluster = { name: "c", server, skipTLSVerify: false, ...(proxyUrl && { proxyUrl }) };
@@ -17,7 +17,7 @@ describe("a kubeconfig without a proxy-url, where HTTPS_PROXY is set (F11)", () 
     return config.getCurrentCluster()?.proxyUrl;
   };
 
-  it("is reached through that proxy, as by kubectl, Helm and the provider", () => {
+  it("is reached through HTTPS_PROXY if the kubeconfig has no proxy-url, as with kubectl and Helm", () => {
     const folder = tempFolder("kubeconfig");
     const names = ["KUBECONFIG", "HTTPS_PROXY", "NO_PROXY"] as const;
     const before = names.map((name) => [name, process.env[name]] as const);
@@ -34,7 +34,7 @@ describe("a kubeconfig without a proxy-url, where HTTPS_PROXY is set (F11)", () 
     }
   });
 
-  it("takes the variable of its scheme, in small letters too, and its own proxy-url first", () => {
+  it("is reached through the variable for its URL's scheme, in upper or lower case, unless the kubeconfig has a proxy-url", () => {
     assert.equal(proxyOf("https://api.example", { https_proxy: "proxy:3128" }), PROXY);
     assert.equal(proxyOf("https://api.example", { HTTP_PROXY: PROXY }), undefined);
     assert.equal(proxyOf("http://api.example", { HTTP_PROXY: PROXY }), PROXY);
@@ -60,7 +60,7 @@ describe("a kubeconfig without a proxy-url, where HTTPS_PROXY is set (F11)", () 
     ["https://[fd00::1]:6443", "fd00::/8", true],
     ["https://[fd00::1]:6443", "[fd00::1]:443,10.0.0.0/8", false],
   ] as const) {
-    it(`is reached ${direct ? "directly" : "through it"}: ${server} with NO_PROXY="${noProxy}"`, () => {
+    it(`is reached ${direct ? "directly" : "through the proxy"} at ${server} with NO_PROXY="${noProxy}"`, () => {
       assert.equal(proxyOf(server, { HTTPS_PROXY: PROXY, NO_PROXY: noProxy }), direct ? undefined : PROXY);
     });
   }

@@ -17,7 +17,7 @@ import { tempFolder } from "../../support/tempFolder";
 
 const JOB = "POST /apis/batch/v1/namespaces/openbao/jobs";
 
-describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
+describe("a failpoint, which injects faults for tests (fault matrix rows 1, 2, 12, 13)", () => {
   let folder: string;
   let sent = 0;
   const send = () => Promise.resolve(++sent);
@@ -34,12 +34,12 @@ describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
     armFailpoint("carry", { [FAILPOINT]: text });
   };
 
-  it("does nothing when no variable is set", async () => {
+  it("does nothing if its environment variable is not set", async () => {
     armFailpoint("carry", {});
     assert.equal(await mutating(JOB, send), 1);
   });
 
-  it("fails the numbered call before it is sent, and no other", async () => {
+  it("fails only the call with the given number, before that call is sent", async () => {
     arm("carry:2:before:500");
     await mutating(JOB, send);
     await assert.rejects(
@@ -50,25 +50,25 @@ describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
     assert.equal(sent, 2);
   });
 
-  it("loses the reply of a call that was sent", async () => {
+  it("can let a call be sent and then lose its reply", async () => {
     arm("carry:1:after:lost");
     await assert.rejects(mutatingOpenBao(JOB, send), OpenBaoUnreachable);
     assert.equal(sent, 1);
     assert.equal(readFileSync(join(folder, "reached"), "utf8"), `carry ${JOB} 1 after\n`);
   });
 
-  it("is for one step only", async () => {
+  it("does not affect the calls of another step", async () => {
     arm("flip:1:before:lost");
     assert.equal(await mutating(JOB, send), 1);
   });
 
-  it("does not count the renewals of the Lease, which come by the clock", async () => {
+  it("does not count the renewals of the Lease, whose number depends on the time", async () => {
     arm("carry:1:before:lost");
     await mutating("PUT /apis/coordination.k8s.io/v1/namespaces/openbao/leases/x", send);
     await assert.rejects(mutating(JOB, send));
   });
 
-  it("lets the step die before and after each call, once each, whichever run comes to it (F2)", async () => {
+  it("can kill the step once before and once after each call, over repeated runs (F2)", async () => {
     const deaths: string[] = [];
     const kill = process.kill.bind(process);
     process.kill = (_pid, signal) => {
@@ -76,7 +76,7 @@ describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
       return true;
     };
     try {
-      // Two calls of one label, as a step writes its journal, and calls that are named anew in each run.
+      // The first two calls differ only in their numbers, and their labels change in each run.
       for (let run = 1; run <= 9; run++) {
         arm(EVERY_CALL);
         const work = async () => {
@@ -92,7 +92,7 @@ describe("a failpoint (fault matrix rows 1, 2, 12, 13)", () => {
     }
   });
 
-  it("refuses a text of another form, and shows the wanted one", () => {
+  it("refuses a malformed specification, and shows the expected format", () => {
     for (const text of ["", "carry", "carry:0:before:kill", "carry:1:during:kill", "carry:1:after:fire"])
       assert.throws(() => parseFailpoint(text), /expected STEP:CALL:before\|after:kill/, text);
   });

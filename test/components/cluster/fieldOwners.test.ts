@@ -31,19 +31,19 @@ describe("the owners of a field", () => {
   const object = (fieldsV1: object) => ({ metadata: { managedFields: [{ manager: "m", fieldsV1 }] } });
   const owned = (fieldsV1: object) => ownersOf(object(fieldsV1), ["spec", "values", "a"]).length === 1;
 
-  it("are found at the field, at a part of it, and at a map that is owned as a whole", () => {
+  it("include a manager of the field itself, of a part of it, or of the whole map that contains it", () => {
     assert.equal(owned({ "f:spec": { "f:values": { "f:a": {} } } }), true);
     assert.equal(owned({ "f:spec": { "f:values": { "f:a": { "f:b": {} } } } }), true);
     assert.equal(owned({ "f:spec": { "f:values": {} } }), true);
   });
 
-  it("are not those of a neighbour, of a map that is only there, or of nothing", () => {
+  it("do not include a manager that owns only a sibling field, only the map's existence, or nothing", () => {
     assert.equal(owned({ "f:spec": { "f:values": { "f:b": {} } } }), false);
     assert.equal(owned({ "f:spec": { "f:values": { ".": {} } } }), false);
     assert.equal(owned({}), false);
   });
 
-  it("are not those who created a map whose keys another manager has taken", () => {
+  it("do not include the creator of a map whose keys another manager has taken over", () => {
     const managedFields = [
       managedBy("kubectl-client-side-apply", "Update", T0, [REPLICAS.slice(0, -1)]),
       managedBy("other", "Update", T1, [REPLICAS]),
@@ -54,7 +54,7 @@ describe("the owners of a field", () => {
     );
   });
 
-  it("do not count where a subresource is written, and are read from any JSON", () => {
+  it("do not include the manager of a subresource, and are empty if managedFields is malformed", () => {
     const status = { manager: "m", subresource: "status", fieldsV1: { "f:spec": {} } };
     assert.deepEqual(ownersOf({ metadata: { managedFields: [status] } }, ["spec", "suspend"]), []);
     for (const hostile of [
@@ -68,7 +68,7 @@ describe("the owners of a field", () => {
 });
 
 describe("the fields that this program owns", () => {
-  it("are, of the values, exactly those that the layers write: one field, one layer (F53)", async () => {
+  it("are exactly the Helm values that its two HelmRelease patches write, each under its own field manager (F53)", async () => {
     const seen = await recordResources(true, () => {
       const names = { namespace: "openbao", release: "openbao" };
       new OpenBaoRelease("r", { ...names, raftConfig: "hcl", isDataOnRaft: false });
@@ -92,7 +92,7 @@ describe("gate check field-owners (I1, F53)", () => {
   const owned = (fixture: GateFixture, ...managedFields: object[]): GateFixture =>
     fixture.patch(RELEASE, { metadata: { managedFields } });
 
-  it("shows from whom the values will be taken by force", async () => {
+  it("passes, and names the field manager from which the program will take over the values", async () => {
     const fixture = owned(standaloneFixture(), by("kustomize-controller", [STANDALONE, REPLICAS]));
     const { verdict, found } = await judge(fixture);
     assert.equal(verdict, "pass");
@@ -102,7 +102,7 @@ describe("gate check field-owners (I1, F53)", () => {
     );
   });
 
-  it("lets tools pass that a person called before the pause", async () => {
+  it("passes if tools such as kubectl or flux wrote the fields before the pause", async () => {
     for (const manager of ["kubectl-edit", "kubectl-client-side-apply", "kubectl", "flux", "helm-controller"])
       assert.equal(
         (await judge(owned(standaloneFixture(), by(manager, [STANDALONE])))).verdict,
@@ -111,7 +111,7 @@ describe("gate check field-owners (I1, F53)", () => {
       );
   });
 
-  it("stops for the Kustomization's controller where no Kustomization is known that the pause suspends (I38)", async () => {
+  it("fails if kustomize-controller owns a field, but the HelmRelease names no Kustomization to suspend (I38)", async () => {
     const fixture = owned(standaloneFixture(), by("kustomize-controller", [STANDALONE]));
     const release = fixture.kube.peek<{ metadata: { labels?: object } }>(RELEASE)!;
     delete release.metadata.labels;
@@ -119,14 +119,14 @@ describe("gate check field-owners (I1, F53)", () => {
     assert.match((await judge(fixture)).found, /standalone\.enabled by kustomize-controller/);
   });
 
-  describe("while the pause holds", () => {
+  describe("while Flux is paused", () => {
     const paused = (recorded: object): GateFixture =>
       raftFixture().patch(RELEASE, {
         metadata: { annotations: { [OWNERS_ANNOTATION]: JSON.stringify(recorded) } },
       });
     const recorded = { [STANDALONE.join(".")]: [`kustomize-controller (Apply, ${T0})`] };
 
-    it("shows from whom they were taken, and lets the owner pass that the pause recorded", async () => {
+    it("passes for an owner that was recorded at the pause, and names the values that were taken from it", async () => {
       const fixture = owned(paused(recorded), by("kustomize-controller", [STANDALONE]));
       const { verdict, found } = await judge(fixture);
       assert.deepEqual(
@@ -135,7 +135,7 @@ describe("gate check field-owners (I1, F53)", () => {
       );
     });
 
-    it("stops when the recorded owner has written since", async () => {
+    it("fails if the recorded owner has written a field again since the pause", async () => {
       const fixture = owned(paused(recorded), by("kustomize-controller", [STANDALONE], T1));
       const { verdict, found } = await judge(fixture);
       assert.deepEqual(
@@ -144,7 +144,7 @@ describe("gate check field-owners (I1, F53)", () => {
       );
     });
 
-    it("stops for a person's tool, too, and names each field with its manager and time", async () => {
+    it("reports an edit with kubectl too, and names each field with its manager and time", async () => {
       const fixture = owned(paused({}), by("kubectl-edit", [REPLICAS, ["spec", "suspend"]], T1));
       assert.equal(
         (await judge(fixture)).found,
@@ -152,14 +152,14 @@ describe("gate check field-owners (I1, F53)", () => {
       );
     });
 
-    it("lets this program's own managers pass", async () => {
+    it("passes for this program's own field managers", async () => {
       const ours = Object.values(OUR_MANAGERS).map((manager) => by(manager, WRITTEN_FIELDS, T1));
       assert.equal((await judge(owned(paused({}), ...ours))).verdict, "pass");
     });
   });
 });
 
-describe("the fake API server's record of owners", () => {
+describe("the field ownership in the fake API server", () => {
   const PATH = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/openbao/helmreleases/x";
   const made = () =>
     new FakeKube().put(PATH, {
@@ -169,7 +169,7 @@ describe("the fake API server's record of owners", () => {
   const names = (kube: FakeKube, path: readonly string[]) =>
     ownersOf(kube.peek(PATH), path).map(({ manager, operation }) => `${manager} ${operation}`);
 
-  it("gives a changed field to its writer alone, and leaves the time of the others", async () => {
+  it("makes the writer the only owner of a changed field, and keeps the owner and time of other fields", async () => {
     const kube = made();
     await kube.mergePatch(PATH, { spec: { values: { server: { standalone: { enabled: false } } } } });
     assert.deepEqual(names(kube, STANDALONE), [`${FIELD_MANAGER} Update`]);
@@ -177,7 +177,7 @@ describe("the fake API server's record of owners", () => {
     assert.equal(ownersOf(kube.peek(PATH), REPLICAS)[0]!.time, T0);
   });
 
-  it("leaves an owner alone when the value stays, and none when the field goes", async () => {
+  it("keeps the owner if a patch does not change the value, and removes the owner if the field is deleted", async () => {
     const kube = made();
     await kube.mergePatch(PATH, { spec: { values: { server: { standalone: { enabled: true } } } } });
     assert.deepEqual(names(kube, STANDALONE), ["git Apply"]);

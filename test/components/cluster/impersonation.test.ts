@@ -9,7 +9,7 @@ import { keepEnvironment } from "../../support/keptEnvironment";
 import { listen } from "../../support/cleanUp";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("a kubeconfig whose user acts as somebody else", () => {
+describe("a kubeconfig with user impersonation", () => {
   let folder: string;
   let server: Server;
   let sent: string[];
@@ -63,16 +63,16 @@ current-context: plain
     return sent;
   }
 
-  it("has name, uid, groups and extras sent with a request", async () => {
+  it("makes a request send the impersonated name, uid, groups and extra fields", async () => {
     assert.deepEqual(await requestIn("sudo"), ALL);
   });
 
-  it("has them sent with a port-forward", async () => {
+  it("makes a port-forward send the impersonation headers, too", async () => {
     await assert.rejects(openPodSocket(loadKubeConfig("sudo"), "openbao", "openbao-0", 8200));
     assert.deepEqual(sent, ALL);
   });
 
-  it("has none sent for another context's user", async () => {
+  it("causes no impersonation headers in a context whose user does not impersonate", async () => {
     assert.deepEqual(await requestIn(), []);
   });
 });

@@ -14,7 +14,7 @@ describe("the journal", () => {
   let kube: FakeKube;
   beforeEach(() => (kube = new FakeKube()));
 
-  it("gives a step's newest done entry, of which only that step's fields compile", async () => {
+  it("returns a step's newest \"done\" entry, typed so that only that step's fields compile", async () => {
     const journal = journalOf(kube);
     await journal.append({ step: "stop", beat: "done", observed: { replicas: 1 } });
     await journal.append({ step: "stop", beat: "done", observed: { replicas: 0 } });
@@ -27,7 +27,7 @@ describe("the journal", () => {
     assert.equal(lastDone(entries, "stopp"), undefined);
   });
 
-  it("reuses a response only for the time that it is given", async () => {
+  it("caches what it has read only for the configured time", async () => {
     await journalOf(kube).append({ step: "first", beat: "act", observed: {} });
     const journal = new Journal(kube, "openbao", "ann", undefined, 60_000);
     await journal.append({ step: "own", beat: "act", observed: {} });
@@ -38,7 +38,7 @@ describe("the journal", () => {
     assert.deepEqual(await journal.entries().finally(() => clock.mock.restore()), []);
   });
 
-  it("does not reuse a response that a write has overtaken", async () => {
+  it("does not cache the response of a read that began before its own last write", async () => {
     await journalOf(kube).append({ step: "first", beat: "act", observed: {} });
     const journal = new Journal(kube, "openbao", "ann", undefined, 60_000);
     const old = kube.peek(PATH);
@@ -51,7 +51,7 @@ describe("the journal", () => {
     assert.equal((await journal.entries()).length, 2);
   });
 
-  it("keeps every entry of two writers that write at once", async () => {
+  it("keeps every entry if two runs write at the same time", async () => {
     await journalOf(kube).append({ step: "first", beat: "act", observed: {} });
     const [ann, bob] = [journalOf(kube), journalOf(kube, "bob")];
     await Promise.all(
@@ -64,7 +64,7 @@ describe("the journal", () => {
     assert.equal((await readJournal(kube, "openbao")).length, 41);
   });
 
-  it("is made by one of two, and the other's first entry is not lost with it", async () => {
+  it("keeps both first entries if two runs create it at the same time", async () => {
     await Promise.all(
       ["ann", "bob"].map((holder) =>
         journalOf(kube, holder).append({ step: holder, beat: "act", observed: {} }),
@@ -73,7 +73,7 @@ describe("the journal", () => {
     assert.deepEqual((await readJournal(kube, "openbao")).map(({ step }) => step).sort(), ["ann", "bob"]);
   });
 
-  it("names holder, time and step, and gives the newest done entry of a step", async () => {
+  it('records the holder and time of an entry, and returns a step\'s newest "done" entry despite a later failure', async () => {
     const journal = journalOf(new FakeKube());
     for (const n of [1, 2]) await journal.append({ step: "carry", beat: "done", observed: { n } });
     await journal.append({ step: "carry", beat: "failed", observed: { n: 3 } });
@@ -83,7 +83,7 @@ describe("the journal", () => {
     assert.equal(await journal.done("flip"), undefined);
   });
 
-  it("records the program's version, and continues a journal whose entries have none", async () => {
+  it("records the program's version, and can append to older entries that have no version", async () => {
     const old = { time: "2026-01-01T00:00:00.000Z", holder: "bob", step: "stop", beat: "done", observed: {} };
     const data = { "2026-01-01T000000.000Z.0.stop.done": JSON.stringify(old) };
     kube.put(PATH, { metadata: { name: JOURNAL_NAME }, data });
@@ -92,7 +92,7 @@ describe("the journal", () => {
     assert.deepEqual([first, second?.programVersion], [old, programVersion()]);
   });
 
-  it("puts an entry after those of a runner whose clock is ahead: the newest done is the last written (F60)", async () => {
+  it("keeps entries in the order of writing, even after an entry from a machine whose clock is ahead (F60)", async () => {
     const ahead = { time: new Date(Date.now() + 240_000).toISOString(), holder: "ahead" };
     const entry = { ...ahead, step: "final-snapshot", beat: "done", observed: { n: 1 } };
     const key = `${ahead.time.replace(/:/g, "")}.0.final-snapshot.done`;
@@ -105,7 +105,7 @@ describe("the journal", () => {
     );
   });
 
-  it("reads over an entry that is not its own, and is empty where there is none", async () => {
+  it("skips malformed entries, and is empty if its ConfigMap does not exist", async () => {
     assert.deepEqual(await readJournal(kube, "openbao"), []);
     await journalOf(kube).append({ step: "carry", beat: "done", observed: {} });
     await kube.mergePatch(PATH, { data: { zz: "{not json", yy: '{"step":1}', xx: "null" } });
@@ -115,7 +115,7 @@ describe("the journal", () => {
     );
   });
 
-  it("stays under what a ConfigMap may hold, whatever one step writes and however often it fails", async () => {
+  it("stays below a ConfigMap's size limit, however much a step writes and however often it fails", async () => {
     const journal = journalOf(kube);
     await journal.append({ step: "stop", beat: "done", observed: { kept: true } });
     await journal.append({ step: "resume", beat: "refused", observed: { pausedAgain: true } });
@@ -129,7 +129,7 @@ describe("the journal", () => {
     const data = kube.peek<{ data: Record<string, string> }>(PATH)?.data ?? {};
     const bytes = Object.entries(data).reduce((sum, [key, value]) => sum + key.length + value.length, 0);
     assert.ok(bytes < 900_000, `${bytes} bytes`);
-    // What steps are judged by is never dropped; of failures the newest are what people look for.
+    // Entries on which steps depend are never dropped. Among the failures, the newest are kept.
     assert.deepEqual((await journal.done("stop"))?.observed, { kept: true });
     const refused = (await journal.entries()).find(({ beat }) => beat === "refused");
     assert.deepEqual(refused?.observed, { pausedAgain: true });
@@ -137,7 +137,7 @@ describe("the journal", () => {
     assert.match(String(newest?.observed.why), /^119 x+/);
   });
 
-  it("is written all the same when the connection drops: no step ends for that with the server down (F13)", async () => {
+  it("retries a write if the connection drops, so that a step does not fail for that during an outage (F13)", async () => {
     const journal = journalOf(kube);
     await journal.append({ step: "first", beat: "done", observed: {} });
     let calls = 0;
@@ -149,7 +149,7 @@ describe("the journal", () => {
     assert.equal((await readJournal(kube, "openbao")).length, 2);
   });
 
-  it("fails on a refusal of the API server, which is no missing journal", async () => {
+  it("fails if the API server forbids the write, instead of treating the journal as missing", async () => {
     kube.answer("mergePatch", PATH, () => {
       throw new KubeError("no", 403, "Forbidden");
     });
@@ -158,8 +158,8 @@ describe("the journal", () => {
   });
 });
 
-describe("the journal after a rollback (hazard F68)", () => {
-  it("counts nothing that was done before it", async () => {
+describe("the journal after a rollback (F68)", () => {
+  it("no longer counts a step as done that was done before the rollback", async () => {
     const fixture = await new StepFixture("x").done("carry");
     await fixture.done("rollback-resume");
     assert.equal(await fixture.context.journal.done("carry"), undefined);
@@ -167,7 +167,7 @@ describe("the journal after a rollback (hazard F68)", () => {
     assert.notEqual(await fixture.context.journal.done("carry"), undefined);
   });
 
-  it("counts all while the rollback has not ended", async () => {
+  it("still counts earlier steps as done while the rollback has not finished", async () => {
     const fixture = await new StepFixture("x").done("carry");
     await fixture.wrote("rollback-resume", "act");
     assert.notEqual(await fixture.context.journal.done("carry"), undefined);

@@ -7,7 +7,7 @@ import { loadKubeConfig } from "../../../components/cluster/kubeClient";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("the files that KUBECONFIG names", () => {
+describe("the kubeconfig files in KUBECONFIG", () => {
   let folder: string;
   keepEnvironment("KUBECONFIG");
   beforeEach(() => {
@@ -18,7 +18,7 @@ describe("the files that KUBECONFIG names", () => {
     process.env["KUBECONFIG"] = files.map((file) => join(folder, file)).join(delimiter);
   };
   const write = (file: string, text: string) => writeFileSync(join(folder, file), text);
-  /** A kubeconfig with one context, which names its cluster and user alike. */
+  /** Returns a kubeconfig whose only context, cluster and user all have the same name. */
   const of = (name: string, server = name, current = `current-context: ${name}`) => `
 clusters: [{ name: ${name}, cluster: { server: "https://${server}:6443", certificate-authority: ca.crt } }]
 users: [{ name: ${name}, user: { client-certificate: me.crt, client-key: /keys/me.key, exec: { command: ./login } } }]
@@ -26,7 +26,7 @@ contexts: [{ name: ${name}, context: { cluster: ${name}, user: ${name} } }]
 ${current}
 `;
 
-  it("give the first current context, as for kubectl, Helm and the provider: no other cluster is changed than the gate saw (I3)", () => {
+  it("select the first current-context, as for kubectl and Helm, so that all tools use the cluster that the gate checked (I3)", () => {
     write("none.yaml", of("none", "none", ""));
     write("prod.yaml", of("prod"));
     write("dev.yaml", of("dev"));
@@ -35,7 +35,7 @@ ${current}
     assert.equal(loadKubeConfig("dev").getCurrentCluster()?.server, "https://dev:6443");
   });
 
-  it("may be absent, empty or named twice, and the first entry of a name wins", () => {
+  it("may be missing, empty or listed twice, and the first definition of a name wins", () => {
     write("empty.yaml", "");
     write("prod.yaml", of("prod"));
     write("old.yaml", of("prod", "old"));
@@ -45,7 +45,7 @@ ${current}
     assert.equal(config.getContexts().length, 1);
   });
 
-  it("count their paths each from its own folder", () => {
+  it("each resolve relative paths from their own folder", () => {
     mkdirSync(join(folder, "far"));
     write("prod.yaml", of("prod"));
     write("far/dev.yaml", of("dev"));
@@ -76,18 +76,18 @@ ${current}
     }
   });
 
-  it("are refused by name when none exists", () => {
+  it("cause an error that shows the variable's value if none of them exists", () => {
     use("absent.yaml");
     assert.throws(() => loadKubeConfig(), /KUBECONFIG is ".*absent\.yaml", and no such file exists/);
   });
 
-  it("may be in UTF-16, as PowerShell saves what kubectl prints", () => {
+  it("may be encoded in UTF-16, which is how PowerShell saves the output of kubectl", () => {
     writeFileSync(join(folder, "config"), `\ufeff${of("größe", "prod")}`, "utf16le");
     use("config");
     assert.equal(loadKubeConfig("größe").getCurrentCluster()?.server, "https://prod:6443");
   });
 
-  it("may have content and path of one certificate: the content counts", () => {
+  it("may give a CA both inline and as a path, in which case the inline data is used", () => {
     write("config", of("prod").replace("ca.crt", "ca.crt, certificate-authority-data: ZQ=="));
     use("config");
     const { caFile, caData } = loadKubeConfig().getCurrentCluster() ?? {};
@@ -102,7 +102,7 @@ ${current}
     "users: { token: hidden }",
     "users: [{ user: !hidden *hidden }]",
   ]) {
-    it(`are not quoted when one cannot be read: ${JSON.stringify(broken)}`, () => {
+    it(`are not quoted in the error if one is invalid, because it may contain a token: ${JSON.stringify(broken)}`, () => {
       write("broken.yaml", broken);
       use("broken.yaml");
       assert.throws(
@@ -116,7 +116,7 @@ ${current}
 describe("the kubeconfig in the home folder", () => {
   keepEnvironment("KUBECONFIG", "HOME");
 
-  it("is that of HOME, and its absence is told with the path", () => {
+  it("is looked for in HOME if KUBECONFIG is not set, and the error names its path if it is missing", () => {
     delete process.env["KUBECONFIG"];
     process.env["HOME"] = join(tempFolder("homes"), "home");
     mkdirSync(join(process.env["HOME"], ".kube"), { recursive: true });

@@ -7,7 +7,7 @@ import { configOf } from "../../support/fakes/apiServer";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 import { listen } from "../../support/cleanUp";
 
-describe("the Kubernetes library of the steps", () => {
+describe("the Kubernetes library that the steps load", () => {
   it("reads a kubeconfig", () => {
     const config = new KubeConfig();
     config.loadFromString(
@@ -17,8 +17,8 @@ describe("the Kubernetes library of the steps", () => {
   });
 });
 
-describe("an API server whose CA another one has signed", () => {
-  it("is trusted by that CA, as by kubectl: for requests and for port-forwards (F11)", async () => {
+describe("an API server whose certificate is from an intermediate CA", () => {
+  it("is trusted for requests and port-forwards if the kubeconfig has only that intermediate CA, as with kubectl (F11)", async () => {
     const root = new TestCertificates();
     const issuing = new TestCertificates(root);
     const server = createServer(issuing.signed("api", "IP:127.0.0.1"), (_request, response) =>

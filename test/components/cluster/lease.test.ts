@@ -25,7 +25,7 @@ function leaseOf(kube: FakeKube): NonNullable<LeaseObject["spec"]> {
   return kube.peek<LeaseObject>(LEASE)?.spec ?? {};
 }
 
-/** A Lease that somebody else holds; `ageSeconds` since its last renewal. */
+/** Stores a Lease that another run holds, and last renewed `ageSeconds` ago. */
 function held(kube: FakeKube, holder: string, ageSeconds = 0, leaseDurationSeconds = 1): void {
   kube.put(LEASE, {
     metadata: { name: LEASE_NAME },
@@ -38,13 +38,13 @@ function held(kube: FakeKube, holder: string, ageSeconds = 0, leaseDurationSecon
   });
 }
 
-/** Runs what happens meanwhile, each at the look at the Lease of that number. */
+/** Runs `events[n]` when the Lease is read for the nth time. */
 function atLook(kube: FakeKube, events: Record<number, () => void>): void {
   let looks = 0;
   kube.answer("get", LEASE, () => void events[++looks]?.());
 }
 
-/** Puts this machine's clock so many seconds ahead. */
+/** Sets this machine's clock ahead by `seconds`. */
 function setClock(seconds: number): void {
   const { now } = Date;
   mock.method(Date, "now", () => now() + seconds * 1000);
@@ -53,10 +53,10 @@ function setClock(seconds: number): void {
 const hold = <T>(kube: FakeKube, holder: string, work: (fence: OwnedLease) => Promise<T>) =>
   withLease(kube, "openbao", holder, work);
 
-describe("the Lease (hazards F8, F9, F10)", () => {
+describe("the Lease that prevents two runs at the same time (F8, F9, F10)", () => {
   afterEach(() => mock.restoreAll());
 
-  it("is made with fencing value 1, and kept for the run's next step", async () => {
+  it("is created with fencing value 1, and stays with the same run for its next step", async () => {
     const kube = new FakeKube();
     const value = await hold(kube, "ann", async (fence) => {
       await fence.assertHeld();
@@ -67,7 +67,7 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     await hold(kube, "ann", async (fence) => assert.equal(fence.value, 1));
   });
 
-  it("loses no result of the work because an answer to a renewal is no JSON", async () => {
+  it("does not make finished work fail if the reply to a renewal is not JSON", async () => {
     const kube = new FakeKube();
     const value = await hold(kube, "ann", () => {
       kube.answer("get", LEASE, () => {
@@ -78,14 +78,14 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     assert.equal(value, "done");
   });
 
-  it("goes to one of two that start at once; the other gets nothing done (hazard F8)", async () => {
+  it("goes to only one of two runs that start at the same time, and the other does no work (F8)", async () => {
     const kube = new FakeKube();
     const inside: string[] = [];
     const run = (holder: string, seconds: number) =>
       hold(kube, holder, async (fence) => {
         inside.push(holder);
         const end = Date.now() + seconds * 1000;
-        // Renews as the timer would, so that the other sees a living run.
+        // Renews the Lease as the timer would, so that the other run sees an active holder.
         while (Date.now() < end) {
           await new Promise((resolve) => setTimeout(resolve, 300));
           const lease = kube.peek<LeaseObject>(LEASE)!;
@@ -100,7 +100,7 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     assert.deepEqual(inside, ["ann"]);
   });
 
-  it("is taken over when its holder is silent for its duration, with the next fencing value (hazard F9)", async () => {
+  it("is taken over with the next fencing value if its holder does not renew it within its duration (F9)", async () => {
     const kube = new FakeKube();
     held(kube, "bob@elsewhere/1-2");
     const started = Date.now();
@@ -124,33 +124,32 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     await hold(kube, "ann", async (fence) => assert.equal(fence.value, 8));
   });
 
-  needs("Linux").it("is not taken from a living process of this machine on its name alone", () => {
-    assert.equal(isDeadLocalProcess(runIdentity()), false);
-    assert.equal(isDeadLocalProcess("ann@elsewhere/4194305-1"), false);
-    assert.equal(isDeadLocalProcess(`ann@${hostname()}/4194305-unknown`), false);
-    assert.equal(isDeadLocalProcess(runIdentity().replace(/-\w+$/, "-1")), true);
-  });
-
   needs("Linux").it(
-    "is not taken from a living process that /proc hides, as with hidepid (hazard F9)",
+    "counts as abandoned only if its holder is provably an ended process of this machine",
     () => {
-      const proc = tempFolder("proc");
-      for (const folder of ["sys/kernel/random", "self/ns"])
-        mkdirSync(join(proc, folder), { recursive: true });
-      const boot = "sys/kernel/random/boot_id";
-      writeFileSync(join(proc, boot), readFileSync(join("/proc", boot)));
-      symlinkSync(readlinkSync("/proc/self/ns/pid"), join(proc, "self/ns/pid"));
-      assert.equal(isDeadLocalProcess(runIdentity(), proc), false);
-      assert.equal(
-        isDeadLocalProcess(runIdentity().replace(/\d+-\w+$/, "4194305-1"), proc),
-        true,
-        "none has that pid",
-      );
+      assert.equal(isDeadLocalProcess(runIdentity()), false);
+      assert.equal(isDeadLocalProcess("ann@elsewhere/4194305-1"), false);
+      assert.equal(isDeadLocalProcess(`ann@${hostname()}/4194305-unknown`), false);
+      assert.equal(isDeadLocalProcess(runIdentity().replace(/-\w+$/, "-1")), true);
     },
   );
 
+  needs("Linux").it("is not taken from a running process that /proc hides, as with hidepid (F9)", () => {
+    const proc = tempFolder("proc");
+    for (const folder of ["sys/kernel/random", "self/ns"]) mkdirSync(join(proc, folder), { recursive: true });
+    const boot = "sys/kernel/random/boot_id";
+    writeFileSync(join(proc, boot), readFileSync(join("/proc", boot)));
+    symlinkSync(readlinkSync("/proc/self/ns/pid"), join(proc, "self/ns/pid"));
+    assert.equal(isDeadLocalProcess(runIdentity(), proc), false);
+    assert.equal(
+      isDeadLocalProcess(runIdentity().replace(/\d+-\w+$/, "4194305-1"), proc),
+      true,
+      "none has that pid",
+    );
+  });
+
   needs("Linux").it(
-    "is not taken at once from a run in another container of the same host name (hazard F9)",
+    "is not taken at once from a run in another container that has the same host name (F9)",
     () => {
       const ended = runIdentity().replace(/-\w+$/, "-1");
       assert.equal(
@@ -168,7 +167,7 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     },
   );
 
-  it("is free as soon as its run has ended on macOS, too, where sysctl names the boot and there is no /proc", () => {
+  it("counts as free on macOS, which has no /proc, as soon as its holder's process on this machine has ended", () => {
     const { PATH } = process.env;
     const bin = tempFolder("mac");
     const booted = (id: string) =>
@@ -189,7 +188,7 @@ describe("the Lease (hazards F8, F9, F10)", () => {
     }
   });
 
-  it("has a holder under a uid without a name too: docker run --user (hazard F9)", () => {
+  it("names its holder by the uid if the user has no name, as with docker run --user (F9)", () => {
     const { userInfo } = os;
     os.userInfo = () => {
       throw new Error("uv_os_get_passwd returned ENOENT");
@@ -202,10 +201,10 @@ describe("the Lease (hazards F8, F9, F10)", () => {
   });
 
   for (const [what, age, look] of [
-    ["when this clock jumps ten minutes ahead while it waits", 0, 2],
-    ["when its holder's clock is ten minutes behind, and this one ten ahead", 600, 1],
+    ["if this machine's clock jumps ten minutes ahead during the wait", 0, 2],
+    ["if the holder's clock is ten minutes behind, and this machine's is ten minutes ahead", 600, 1],
   ] as const)
-    it(`is not taken from a living run ${what} (hazard F60)`, async () => {
+    it(`is not taken from an active run ${what} (F60)`, async () => {
       const kube = new FakeKube();
       held(kube, "bob@elsewhere/1-2", age, 30);
       atLook(kube, { [look]: () => setClock(600), 4: () => held(kube, "bob@elsewhere/1-2", age, 30) });
@@ -215,14 +214,14 @@ describe("the Lease (hazards F8, F9, F10)", () => {
       );
     });
 
-  it("is taken over after its duration, too, when this clock is put back meanwhile (hazard F60)", async () => {
+  it("is still taken over after its duration if this machine's clock is set back during the wait (F60)", async () => {
     const kube = new FakeKube();
     held(kube, "bob@elsewhere/1-2");
     atLook(kube, { 2: () => setClock(-600) });
     await hold(kube, "ann", async (fence) => assert.equal(fence.value, 8));
   });
 
-  it("is not given back with a date in the past: renewals carry the time and this holder", async () => {
+  it("keeps a current renewal time and its full duration after a step, instead of being backdated", async () => {
     const kube = new FakeKube();
     await hold(kube, "ann", () => Promise.resolve());
     const age = Date.now() - Date.parse(leaseOf(kube).renewTime ?? "");
@@ -231,11 +230,13 @@ describe("the Lease (hazards F8, F9, F10)", () => {
   });
 });
 
-describe("the fence refuses once the Lease is lost (hazard F10)", () => {
+describe("a run that may have lost its Lease (F10)", () => {
   const losses: Record<string, (kube: FakeKube) => void> = {
-    "to another holder": (kube) => held(kube, "bob"),
-    "to another run with this run's name: the fencing value differs": (kube) => held(kube, "ann"),
-    "because it was deleted": (kube) => void kube.drop(LEASE),
+    "refuses to continue, and leaves the Lease unchanged, if another holder has taken it": (kube) =>
+      held(kube, "bob"),
+    "refuses to continue if the Lease has this run's name, but another fencing value": (kube) =>
+      held(kube, "ann"),
+    "refuses to continue if the Lease was deleted": (kube) => void kube.drop(LEASE),
   };
   for (const [title, lose] of Object.entries(losses)) {
     it(title, async () => {
@@ -256,7 +257,7 @@ describe("the fence refuses once the Lease is lost (hazard F10)", () => {
     });
   }
 
-  it("and the end of the run leaves the other's Lease as it is", async () => {
+  it("leaves the new holder's Lease unchanged when it ends", async () => {
     const kube = new FakeKube();
     await hold(kube, "ann", () => {
       held(kube, "bob");
@@ -266,7 +267,7 @@ describe("the fence refuses once the Lease is lost (hazard F10)", () => {
     assert.equal(leaseOf(kube).leaseTransitions, 7);
   });
 
-  it("an API server that does not answer is not taken for a held Lease", async () => {
+  it("fails, instead of assuming that it still holds the Lease, if the API server does not answer", async () => {
     const kube = new FakeKube();
     await assert.rejects(
       hold(kube, "ann", async (fence) => {
@@ -279,7 +280,7 @@ describe("the fence refuses once the Lease is lost (hazard F10)", () => {
     );
   });
 
-  it("a create that another won is looked at again, not taken for a success", async () => {
+  it("reads the Lease again, instead of assuming that it holds it, if another run has created it first", async () => {
     const kube = new FakeKube();
     let first = true;
     kube.answer("create", LEASES, () => {

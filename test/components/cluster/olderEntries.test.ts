@@ -37,13 +37,13 @@ async function journalEntry(why: string, facts: object) {
   return (await context.journal.entries())[0]!;
 }
 
-describe("the facts of a refusal", () => {
+describe("the facts that are read from a refusal in the journal", () => {
   const factsOf = (entry: Parameters<typeof refusalIn>[0]) => {
     const { hazard, podsChanged = false, chartChanged = false } = refusalIn(entry);
     return [hazard, podsChanged, chartChanged, hasReported(entry, DRIFTS[0])];
   };
 
-  it("do not depend on its wording", async () => {
+  it("come from the entry's stored fields, and not from the wording of its message", async () => {
     assert.deepEqual(factsOf(await journalEntry("other words", driftFacts(DRIFTS))), [
       "I39",
       true,
@@ -53,7 +53,7 @@ describe("the facts of a refusal", () => {
     assert.deepEqual(factsOf(await journalEntry(driftMessage(DRIFTS), {})), ["I39", false, false, false]);
   });
 
-  it("are read from the message of release 1.1.0", async () => {
+  it("are parsed from the message if release 1.1.0 wrote the entry", async () => {
     const why =
       "pod openbao-1 changed since step resume (gone); chart (2, but before step resume 1); Service openbao spec.type (different, by x) [I39]";
     assert.deepEqual(factsOf({ ...(await journalEntry("", {})), observed: { why } }), [

@@ -5,15 +5,15 @@ import { PassThrough, type Duplex } from "node:stream";
 import { OpenBaoUnreachable, openBaoOver } from "../../../components/openbao/openBaoClient";
 import { PodSocket, streamAgent } from "../../../components/cluster/podSocket";
 
-describe("a port-forward that fails while nobody listens yet", () => {
-  it("keeps its error for the one who opens it, and does not end the process (hazard F11)", async () => {
+describe("a port-forward that fails before its caller listens for errors", () => {
+  it("keeps the error for the caller, and does not crash the process (F11)", async () => {
     const socket = new PodSocket();
     socket.failures.write("error forwarding port 8200: connection refused");
     await turn();
     assert.match(String(socket.errored?.message), /connection refused/);
   });
 
-  it("is closed once it is handed over", async () => {
+  it("closes its WebSocket as soon as that is attached", async () => {
     const socket = new PodSocket();
     socket.failures.write("error forwarding port 8200: connection refused");
     await turn();
@@ -29,8 +29,8 @@ describe("a port-forward that fails while nobody listens yet", () => {
   });
 });
 
-describe("a port-forward that brings more than its reader takes", () => {
-  it("is held until the reader comes: a snapshot does not pile up in memory", () => {
+describe("a port-forward that receives data faster than it is read", () => {
+  it("pauses until the reader catches up, so that a snapshot does not pile up in memory", () => {
     const socket = new PodSocket();
     const calls: string[] = [];
     const call = (name: string) => () => void calls.push(name);
@@ -67,7 +67,7 @@ describe("port-forwards whose server has ended", () => {
     return { bao: openBaoOver(agent, "openbao-0"), end };
   }
 
-  it("are not used again, so that the first request after a restart is answered", async () => {
+  it("are not reused, so that the first request after a restart is answered", async () => {
     const { bao, end } = server();
     await Promise.all(Array.from({ length: 64 }, () => bao.request("GET", "/v1/sys/health")));
     await turn();
@@ -88,7 +88,7 @@ describe("port-forwards whose server has ended", () => {
 });
 
 describe("a port-forward that the API server refuses", () => {
-  it("names the rights that it needs: a number says nothing to who has to grant them (F59)", async () => {
+  it("fails with a message that names the required permissions on pods/portforward (F59)", async () => {
     const refused = () => Promise.reject(new Error("Unexpected server response: 403"));
     const bao = openBaoOver(streamAgent("openbao-0:8200 in openbao", refused), "openbao-0");
     await assert.rejects(
@@ -98,8 +98,8 @@ describe("a port-forward that the API server refuses", () => {
   });
 });
 
-describe("a client that is closed", () => {
-  it("ends a port-forward that opens only then: nothing keeps the process alive (hazard F11)", async () => {
+describe("an OpenBao client that is closed", () => {
+  it("closes a port-forward that finishes opening afterwards, so that the process can exit (F11)", async () => {
     let open: (stream: Duplex) => void = () => undefined;
     const agent = streamAgent("openbao-0:8200", () => new Promise((resolve) => (open = resolve)));
     const bao = openBaoOver(agent, "openbao-0");
@@ -111,7 +111,7 @@ describe("a client that is closed", () => {
     await Promise.all([once(late, "close"), assert.rejects(asked, /the client is closed/)]);
   });
 
-  it("refuses, and not as a node that is away: a wait beside the one that failed ends at once", async () => {
+  it('rejects a request as "closed", and not as an unreachable server, so that no wait retries it', async () => {
     const bao = openBaoOver(
       streamAgent("openbao-0:8200", () => new Promise(() => undefined)),
       "openbao-0",

@@ -13,15 +13,15 @@ const delayOf = (postStart: object) => hookDelay({ lifecycle: { postStart } });
 const ofCommand = (...command: readonly string[]) => delayOf({ exec: { command } });
 const ofScript = (script: string) => ofCommand("/bin/sh", "-c", script);
 
-describe("the delay of the clients by a postStart hook", () => {
+describe("the estimated time by which a postStart hook delays clients", () => {
   it("is 0 without a hook", () => assert.equal(hookDelay({}), 0));
 
-  it("is one round of the rehearsal's hook, which could sleep for 24 rounds", () => {
+  it("is one round (5 s) for the rehearsal's hook, although its loop could sleep for 24 rounds", () => {
     const release: unknown = parse(readFileSync(join(PROJECT_ROOT, RELEASE), "utf8"));
     assert.equal(ofCommand(...textsAt(release, "spec", "values", "server", "postStart")), 5);
   });
 
-  it("is the time of a sleep action or a sleep command", () =>
+  it("is the duration of a sleep action or a sleep command", () =>
     assert.deepEqual([delayOf({ sleep: { seconds: 7 } }), ofCommand("/bin/sleep", "3")], [7, 3]));
 
   for (const [script, seconds] of [
@@ -58,7 +58,7 @@ describe("the delay of the clients by a postStart hook", () => {
     ));
 });
 
-describe("the longest sleep of a postStart hook", () => {
+describe("the longest time that a postStart hook can sleep", () => {
   const UNBOUNDED = "in each round of a loop whose length is not known";
   for (const [script, seconds, how] of [
     ["sleep 10; for n in $(seq 24); do sleep 5; done; sleep 1", 131, "24 rounds of 5 s, and 11 s once"],
@@ -69,7 +69,7 @@ describe("the longest sleep of a postStart hook", () => {
     ["while true; do for k in $(seq 3); do :; done; sleep 2; done", undefined, `sleeps 2 s ${UNBOUNDED}`],
     ['sleep 1; for n in $(seq 9); do sleep "$WAIT"; done', undefined, "sleeps for an unknown time"],
   ] as const)
-    it(`is "${how}" for ${JSON.stringify(script)}`, () => {
+    it(`is described as "${how}" for ${JSON.stringify(script)}`, () => {
       const view = hookView({ lifecycle: { postStart: { exec: { command: ["sh", "-c", script] } } } });
       assert.deepEqual([view?.seconds, view?.how], [seconds, how]);
     });

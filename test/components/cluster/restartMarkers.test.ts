@@ -3,7 +3,7 @@ import { isRestartMarker, restartControllers } from "../../../components/cluster
 
 const SHA1 = "da39a3ee5e6b4b0d3255bfef95601890afd80709";
 
-describe("restart markers", () => {
+describe("the variables and annotations that count as mere restart triggers", () => {
   for (const [name, value, expected] of [
     ["STAKATER_OPENBAO_CONFIG_CONFIGMAP", SHA1, true],
     ["STAKATER_OPENBAO_TLS_SECRET", SHA1, true],
@@ -26,7 +26,7 @@ describe("restart markers", () => {
   }
 });
 
-describe("the controllers that watch a StatefulSet", () => {
+describe("the controllers that restart a StatefulSet (Reloader, Wave)", () => {
   const annotated = (annotations: object) => ({ metadata: { annotations } });
 
   it("are found by the annotation that enables them, unless it is false", () => {
@@ -39,7 +39,7 @@ describe("the controllers that watch a StatefulSet", () => {
     assert.deepEqual(found, [["Reloader"], ["Reloader"], ["Wave"], []]);
   });
 
-  it("are found by an earlier marker where they watch every workload", () => {
+  it("are found by a variable that they have added earlier, even if the StatefulSet has no annotation", () => {
     const containers = [{ env: [{ name: "STAKATER_OPENBAO_CONFIG_CONFIGMAP", value: SHA1 }] }];
     assert.deepEqual(restartControllers({ spec: { template: { spec: { containers } } } }), ["Reloader"]);
   });

@@ -4,10 +4,10 @@ import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { MAX_REPLICAS } from "../../../components/config/raftClusterConfig";
 import { planSteps } from "../../../components/run/plan";
 
-describe("the groups of step ids", () => {
+describe("the functions that classify step ids", () => {
   const steps = Object.values(MIGRATION_METHODS).flatMap((method) => planSteps(MAX_REPLICAS, method));
 
-  it("agree with the plan for the largest cluster", () => {
+  it("agree with the plan about rollback steps, follower steps and pod ordinals, for the largest cluster", () => {
     for (const { id, stage, script } of steps) {
       assert.equal(isRollbackStep(id), stage === "rollback", id);
       assert.equal(isFollowerStep(id), script === "follower", id);

@@ -83,7 +83,7 @@ describe("an API server whose CA is not in the kubeconfig", () => {
     });
 
   const bundle = "/etc/ssl/certs/ca-certificates.crt";
-  needs([bundle, existsSync(bundle)]).it("may have any CA of the system's bundle", () => {
+  needs([bundle, existsSync(bundle)]).it("may have a certificate from any CA in the system's bundle", () => {
     const trusted = readTrustedCertificates({}).join().replace(/\s/g, "");
     for (const one of readFileSync(bundle, "utf8").match(/BEGIN CERTIFICATE-----[^-]+/g) ?? [])
       assert.ok(trusted.includes(one.replace(/\s/g, "")));

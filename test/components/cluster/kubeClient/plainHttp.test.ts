@@ -9,7 +9,7 @@ import { keepEnvironment } from "../../../support/keptEnvironment";
 import { tempFolder } from "../../../support/tempFolder";
 import { listen } from "../../../support/cleanUp";
 
-describe("a kubeconfig that leads to http", () => {
+describe("a kubeconfig with a plain HTTP address", () => {
   let folder: string;
   keepEnvironment("KUBECONFIG", "HTTP_PROXY");
   let server: Server;
@@ -38,7 +38,7 @@ describe("a kubeconfig that leads to http", () => {
     );
 
   for (const scheme of ["http://localhost", "http://127.0.0.1", "localhost"])
-    it(`works on this machine, as with kubectl proxy, and sends no credentials: ${scheme}`, async () => {
+    it(`works for ${scheme} on this machine, as with kubectl proxy, and no credentials are sent`, async () => {
       write(`${scheme}:${(server.address() as AddressInfo).port}`);
       const config = loadKubeConfig();
       const kube = kubeClient(config);
@@ -50,14 +50,14 @@ describe("a kubeconfig that leads to http", () => {
       });
     });
 
-  it("works without a user, too", async () => {
+  it("works on this machine if it defines no user", async () => {
     write(`http://localhost:${(server.address() as AddressInfo).port}`, "null");
     const kube = kubeClient(loadKubeConfig());
     assert.deepEqual(await kube.get("/version"), { kind: "Version" });
     kube.close();
   });
 
-  it("is refused if a proxy carries it to or from another machine", () => {
+  it("is refused if a proxy would carry the unencrypted traffic to or from another machine", () => {
     process.env["HTTP_PROXY"] = "http://proxy.example";
     for (const [address, proxy] of [
       ["http://api.example", ""],
@@ -71,7 +71,7 @@ describe("a kubeconfig that leads to http", () => {
     assert.deepEqual(loadKubeConfig().getCurrentUser(), { name: "u" });
   });
 
-  it("is refused for another machine, by the cause and with the way out", () => {
+  it("is refused for another machine, with a message that names insecure-skip-tls-verify as the way to allow it", () => {
     write("http://api.example:8080");
     assert.throws(
       () => loadKubeConfig(),

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 
-describe("a wait for Flux that is over", () => {
-  it("tells the conditions without Helm's own words, which may quote a value", async () => {
+describe("the timeout message of a wait for Flux", () => {
+  it("names the HelmRelease's conditions without Helm's message, which may quote a secret value", async () => {
     const { kube } = new StepFixture("flip");
     const releases = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/openbao/helmreleases";
     const conditions = [

@@ -10,7 +10,7 @@ import { rejection } from "../../../support/refuses";
 
 const MIB = 1024 * 1024;
 
-/** A server whose replies never end, and how much of them it has sent. */
+/** Starts a server whose replies never end. `sent` returns the number of bytes that it has sent. */
 async function endless(): Promise<{ server: Server; sent: () => number }> {
   let sent = 0;
   const piece = Buffer.alloc(MIB, "x");
@@ -38,20 +38,20 @@ describe("a reply that never ends (F63)", () => {
     server.close();
   });
 
-  it("of the API server is given up, and no memory goes for the rest", async () => {
+  it("is aborted at a size limit if it comes from the API server, so that it cannot fill the memory", async () => {
     const transport = new KubeTransport(configOf(server));
     await assert.rejects(transport.send({ method: "GET", path: "/api/v1/pods" }), { reason: "TooLarge" });
     assert.ok(sent() < 100 * MIB, `${sent()} bytes`);
   });
 
-  it("of a watch is given up as well, where it is one line", async () => {
+  it("is aborted at a size limit if it is a single line of a watch", async () => {
     const transport = new KubeTransport(configOf(server));
     const seen = transport.lines({ method: "GET", path: "/api/v1/pods" }, () => true);
     await assert.rejects(seen, { reason: "TooLarge" });
     assert.ok(sent() < 30 * MIB, `${sent()} bytes`);
   });
 
-  it("of OpenBao is given up as well", async () => {
+  it("is aborted at 64 MiB if it comes from OpenBao", async () => {
     const { port } = server.address() as AddressInfo;
     const agent = streamAgent("openbao-0", () => Promise.resolve(connect(port, "127.0.0.1")));
     const bao = openBaoOver(agent, "openbao-0");

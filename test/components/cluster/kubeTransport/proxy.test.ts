@@ -10,14 +10,14 @@ import { configOf, serverOf } from "../../../support/fakes/apiServer";
 import { TestCertificates } from "../../../support/fixtures/testCertificates";
 import { listen } from "../../../support/cleanUp";
 
-describe("a kubeconfig with a proxy-url (F11)", () => {
+describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () => {
   const through = (server: Server, proxyUrl: string): KubeConfig => {
     const config = configOf(server);
     return Object.assign(config, { clusters: config.clusters.map((one) => ({ ...one, proxyUrl })) });
   };
   const portOf = (server: Server) => (server.address() as AddressInfo).port;
 
-  /** A proxy that connects to wherever it is asked to, and remembers it. */
+  /** Starts a CONNECT proxy that records each requested address in `asked`. */
   async function proxyServer(asked: string[]): Promise<Server> {
     const proxy = createServer();
     proxy.on("connect", (request, socket) => {
@@ -31,7 +31,7 @@ describe("a kubeconfig with a proxy-url (F11)", () => {
     return proxy;
   }
 
-  it("is reached through that proxy, as kubectl does: nothing goes another way in silence", async () => {
+  it("sends its requests through the proxy, as kubectl does", async () => {
     const asked: string[] = [];
     const proxy = await proxyServer(asked);
     const server = await serverOf([Buffer.from('{"kind":"List","items":[]}')]);
@@ -41,7 +41,7 @@ describe("a kubeconfig with a proxy-url (F11)", () => {
     client.close();
   });
 
-  it("talks TLS through it, and trusts the kubeconfig's CA alone, which another may have signed", async () => {
+  it("uses TLS through the proxy, and trusts only the kubeconfig's CA, even if that is an intermediate CA", async () => {
     const root = new TestCertificates();
     const certificates = new TestCertificates(root);
     const asked: string[] = [];
@@ -65,7 +65,7 @@ describe("a kubeconfig with a proxy-url (F11)", () => {
     assert.equal(asked.length, 2);
   });
 
-  it("ends by its bound when the proxy hangs, and at once when the client is closed", async () => {
+  it("fails a request at its timeout if the proxy hangs, and at once if the client is closed", async () => {
     const proxy = createServer();
     proxy.on("connect", () => undefined);
     await listen(proxy);
@@ -79,7 +79,7 @@ describe("a kubeconfig with a proxy-url (F11)", () => {
     await assert.rejects(hanging, /the client is closed/);
   });
 
-  it("has no way around a proxy that is away", async () => {
+  it("fails, instead of connecting directly, if the proxy is down", async () => {
     const proxy = await proxyServer([]);
     const url = `http://127.0.0.1:${portOf(proxy)}`;
     proxy.close();
@@ -89,7 +89,7 @@ describe("a kubeconfig with a proxy-url (F11)", () => {
     await assert.rejects(sent, { name: "KubeError", status: 0 });
   });
 
-  it("is refused by name when its scheme is none that can be used, and its password is not shown", async () => {
+  it("refuses an unsupported proxy scheme, and names the scheme without showing the proxy's password", async () => {
     const server = await serverOf([]);
     assert.throws(
       () => kubeClient(through(server, "ftp://user:hidden@proxy")),

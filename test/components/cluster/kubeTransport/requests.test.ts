@@ -12,7 +12,7 @@ function transportTo(server: Server): KubeTransport {
 }
 
 describe("a streamed reply of the API server", () => {
-  it("keeps a character whose bytes arrive in two pieces", async () => {
+  it("is decoded correctly if the bytes of a character arrive in two chunks", async () => {
     const line = Buffer.from('{"note":"Schlüssel 🔑"}\n');
     const cuts = [line.indexOf(0xc3) + 1, line.indexOf(0xf0) + 2];
     const server = await serverOf([
@@ -25,7 +25,7 @@ describe("a streamed reply of the API server", () => {
     assert.deepEqual(lines, ['{"note":"Schlüssel 🔑"}']);
   });
 
-  it("hands over each line once, however the pieces are cut, and stops when it is told to", async () => {
+  it("is delivered line by line, wherever the chunks are split, until the reader asks to stop", async () => {
     const server = await serverOf([Buffer.from("a\nb"), Buffer.from("c\n\nd\n"), Buffer.from("e\n")]);
     const lines: string[] = [];
     await transportTo(server).lines({ method: "GET", path: "/watch" }, (line) => {
@@ -36,9 +36,9 @@ describe("a streamed reply of the API server", () => {
   });
 });
 
-describe("a kubeconfig whose server has a path: a proxy of clusters", () => {
+describe("a kubeconfig whose server URL has a path, as behind a proxy for several clusters", () => {
   for (const prefix of ["/k8s/clusters/c-x", "/k8s/clusters/c-x/", ""]) {
-    it(`keeps it in front of each call: "${prefix}" (F59)`, async () => {
+    it(`makes each request start with the path "${prefix}" (F59)`, async () => {
       const asked: string[] = [];
       const server = createServer((request, response) => {
         asked.push(request.url ?? "");
@@ -56,8 +56,8 @@ describe("a kubeconfig whose server has a path: a proxy of clusters", () => {
   }
 });
 
-describe("a wait on the API server", () => {
-  /** Answers each list with the next status; the last one stays. */
+describe("a wait for a Kubernetes object", () => {
+  /** Answers each list request with the next status, and repeats the last status. */
   async function waitOn(statuses: number[], timeoutSeconds: number): Promise<unknown> {
     const server = createServer((request, response) => {
       request.resume();
@@ -70,26 +70,26 @@ describe("a wait on the API server", () => {
     return await kube.waitFor("/api/v1/pods", "a", (seen) => seen !== undefined, options);
   }
 
-  it("outlives a control plane that is away for longer than a read is tried", async () => {
+  it("continues if the API server is unavailable for longer than a single read is retried", async () => {
     assert.deepEqual(await waitOn([503, 503, 503, 503, 503, 200], 20), { metadata: { name: "a" } });
   });
 
-  it("has its bound all the same, and tells what it saw", async () => {
+  it("ends at its timeout if the API server stays unavailable, and reports the last error", async () => {
     await assert.rejects(waitOn([503], 1), { reason: "Timeout", message: /last seen: .*HTTP 503/ });
   });
 
-  it("ends at once on a missing right", async () => {
+  it("fails at once if a permission is missing (HTTP 403)", async () => {
     await assert.rejects(waitOn([403], 20), { status: 403 });
   });
 });
 
-describe("a list of the API server", () => {
+describe("a list request to the API server", () => {
   async function listed(answer: object): Promise<unknown[]> {
     const server = await serverOf([Buffer.from(JSON.stringify(answer))]);
     return await kubeClient(configOf(server)).list("/api/v1/namespaces/x/configmaps");
   }
 
-  it("is an error when a proxy answers 200 with something else: no hazard is found in nothing", async () => {
+  it("fails if a proxy answers HTTP 200 with something other than a list, instead of returning no items", async () => {
     for (const answer of [{}, { kind: "Status" }, { items: null }, { items: {} }]) {
       await assert.rejects(
         listed(answer),
@@ -98,14 +98,14 @@ describe("a list of the API server", () => {
     }
   });
 
-  it("is empty when Go writes it as null", async () => {
+  it("returns no items if the list's items are null, which is how Go encodes an empty list", async () => {
     assert.deepEqual(await listed({ kind: "ConfigMapList", items: null }), []);
     assert.deepEqual(await listed({ kind: "ConfigMapList", items: [] }), []);
   });
 });
 
 describe("a write to the API server (F13)", () => {
-  it("never meets the end of a kept connection: its own is new, while reads keep theirs", async () => {
+  it("uses a new connection, which cannot have gone stale, while reads and dry runs reuse theirs", async () => {
     const ports: (number | undefined)[] = [];
     const server = createServer((request, response) => {
       ports.push(request.socket.remotePort);
@@ -120,7 +120,7 @@ describe("a write to the API server (F13)", () => {
       await kube.mergePatch("/api/v1/x", {});
       assert.equal(ports[0], ports[1]);
       assert.equal(new Set(ports).size, 3);
-      // The gate asks for some fifty rights and dry runs: no handshake for each.
+      // The gate makes about fifty access reviews and dry runs, which must not each cost a TLS handshake.
       await kube.create("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", {});
       await kube.create("/api/v1/x", {}, { dryRun: "All" });
       assert.equal(new Set(ports).size, 3);
@@ -130,8 +130,8 @@ describe("a write to the API server (F13)", () => {
   });
 });
 
-describe("a kubeconfig whose credential plugin fails", () => {
-  it("is as an API server that gives no answer, so that no wait ends for it; the plugin's words are not shown (F11)", async () => {
+describe("a request whose credential plugin fails", () => {
+  it("fails with a transient error, so that waits continue, and does not show the plugin's output (F11)", async () => {
     const server = await serverOf([]);
     const config = configOf(server);
     config.applyToHTTPSOptions = () => Promise.reject(new Error("token hidden has ended"));
@@ -145,8 +145,8 @@ describe("a kubeconfig whose credential plugin fails", () => {
   });
 });
 
-describe("a client that is closed", () => {
-  it("ends the request that hangs, asks no more, and keeps no process (F11)", async () => {
+describe("a Kubernetes client that is closed", () => {
+  it("aborts a hanging request, does not retry it, and leaves no connection open (F11)", async () => {
     let asked = 0;
     const server = createServer(() => asked++);
     await listen(server);

@@ -7,7 +7,10 @@ import { listen } from "../../../support/cleanUp";
 
 const PODS = "/api/v1/pods";
 
-/** When each request came to an API server that `answer` plays, in milliseconds from the first. */
+/**
+ * Runs `ask` against an API server that replies with `answer`. Returns when each request arrived, in
+ * milliseconds after the first.
+ */
 async function requestsOf(
   answer: (response: ServerResponse, url: string) => void,
   ask: (kube: KubeClient) => Promise<unknown>,
@@ -27,9 +30,9 @@ async function requestsOf(
   return times.map((time) => time - times[0]!);
 }
 
-describe("a read of an API server in trouble", () => {
+describe("a read from a failing API server", () => {
   for (const status of [429, 500, 503, 504])
-    it(`is sent again after HTTP ${status}, and gives the answer (F12)`, async () => {
+    it(`is retried after HTTP ${status}, and then succeeds (F12)`, async () => {
       const answers = [status, 200];
       const times = await requestsOf(
         (response) => response.writeHead(answers.shift()!).end('{"kind":"Pod"}'),
@@ -38,7 +41,7 @@ describe("a read of an API server in trouble", () => {
       assert.equal(times.length, 2);
     });
 
-  it("is sent again after a reply that was cut in the middle, whatever its status says (F14)", async () => {
+  it("is retried if the reply is cut off in the middle, although its status was 200 (F14)", async () => {
     let cut = true;
     const times = await requestsOf(
       (response) => {
@@ -51,7 +54,7 @@ describe("a read of an API server in trouble", () => {
     assert.equal(times.length, 2);
   });
 
-  it("ends after four tries, each pause longer than the one before (F11, F12)", async () => {
+  it("fails after four attempts, with a longer pause before each retry (F11, F12)", async () => {
     const [, second = 0, third = 0, fourth = 0, ...more] = await requestsOf(
       (response) => response.writeHead(503).end(),
       (kube) => assert.rejects(kube.get(`${PODS}/a`), { status: 503 }),
@@ -62,13 +65,13 @@ describe("a read of an API server in trouble", () => {
   });
 });
 
-describe("an API server that stalls (F11)", () => {
+describe("a request to an API server that stalls (F11)", () => {
   const stalls: Record<string, (response: ServerResponse) => void> = {
     "before its reply": () => undefined,
     "in the middle of its reply": (response) => void response.write('{"kind":'),
   };
   for (const [where, answer] of Object.entries(stalls))
-    it(`${where} ends the request at its bound, as one that gives no answer`, async () => {
+    it(`fails with a transient error at its timeout if the server stalls ${where}`, async () => {
       const started = performance.now();
       await requestsOf(answer, ({ config }) =>
         assert.rejects(
@@ -80,8 +83,8 @@ describe("an API server that stalls (F11)", () => {
     });
 });
 
-describe("a wait whose watch ends at once, each time", () => {
-  it("makes no tight loop of it (F11)", async () => {
+describe("a wait whose watch always ends at once", () => {
+  it("pauses between its requests instead of running in a tight loop (F11)", async () => {
     const times = await requestsOf(
       (response, url) => response.end(url.includes("watch=1") ? '{"type":"ERROR"}\n' : '{"items":[]}'),
       (kube) =>
@@ -94,7 +97,7 @@ describe("a wait whose watch ends at once, each time", () => {
   });
 });
 
-describe("a write of which nobody knows whether it had its effect (F12, F13)", () => {
+describe("a write that may or may not have taken effect (F12, F13)", () => {
   const writes: Record<string, (kube: KubeClient) => Promise<unknown>> = {
     create: (kube) => kube.create(PODS, {}),
     replace: (kube) => kube.replace(`${PODS}/a`, {}),
@@ -107,7 +110,7 @@ describe("a write of which nobody knows whether it had its effect (F12, F13)", (
     "HTTP 504": (response) => response.writeHead(504).end(),
   };
   for (const [trouble, answer] of Object.entries(troubles))
-    it(`is sent once, and its step looks again: ${trouble}`, async () => {
+    it(`is not retried by the Kubernetes client after ${trouble}`, async () => {
       for (const [verb, write] of Object.entries(writes)) {
         const times = await requestsOf(answer, (kube) => assert.rejects(write(kube), { name: "KubeError" }));
         assert.equal(times.length, 1, verb);

@@ -14,7 +14,9 @@ const ROUND_TRIP_MS = 100;
 const eventually = (what: string, isTrue: () => boolean) =>
   until(what, 20, () => Promise.resolve(isTrue() ? { value: true } : { seen: "not yet" }), 10);
 
-/** Starts a distant API server, sends it one read, and waits for the spare connections. */
+/**
+ * Starts an API server behind a slow link, sends it one read, and waits until the spare connections are open.
+ */
 async function distantServer() {
   const certificates = new TestCertificates();
   const [opened, used]: [Socket[], Socket[]] = [[], []];
@@ -37,7 +39,7 @@ async function distantServer() {
   return { kube, clientOf, used, spares: opened.filter((one) => !used.includes(one)) };
 }
 
-describe("the connections to a distant API server", () => {
+describe("the spare connections to an API server with high latency", () => {
   it("are open before a write or a port-forward needs them, and each is used only once", async () => {
     const { kube, used, spares } = await distantServer();
     await kube.create("/one", {});
@@ -48,7 +50,7 @@ describe("the connections to a distant API server", () => {
   });
 
   for (const notice of ["", "HTTP/1.1 408 Request Timeout\r\n\r\n"])
-    it(`are not used after the server has closed them ${notice ? "with" : "without"} a notice`, async () => {
+    it(`are not used after the server has closed them ${notice ? "with" : "without"} an HTTP 408 response`, async () => {
       const { kube, spares } = await distantServer();
       for (const spare of spares) spare.end(notice);
       await kube.get("/later");
@@ -61,7 +63,7 @@ describe("the connections to a distant API server", () => {
     assert.equal(used.length, 1);
   });
 
-  it("are closed if nobody needs them", async () => {
+  it("are closed if no request uses them", async () => {
     const { spares } = await distantServer();
     await eventually("the spares to close", () => spares.every((one) => one.destroyed));
   });

@@ -14,14 +14,14 @@ const JOBS = "/apis/batch/v1/namespaces/n/jobs";
 const JOB = `${JOBS}/a`;
 const NAMED: KubeObject = { metadata: { name: "a" } };
 
-/** An API server behind a link that breaks after the first request about a Job has had its effect. */
+/** An API server whose connection breaks right after the first request about a Job has taken effect. */
 class BreakingLink {
   readonly objects = new Map<string, KubeObject>();
   readonly said: string[] = [];
   /** The methods of the requests about Jobs that have arrived. */
   readonly arrived: string[] = [];
   lossMs = 300;
-  /** True if the request that meets the break hangs, instead of being cut. */
+  /** If true, the request during which the connection breaks hangs instead of failing. */
   hangs = false;
   meanwhile = (): void => undefined;
   private backAt = 0;
@@ -71,7 +71,7 @@ class BreakingLink {
   }
 }
 
-describe("a lost connection to the API server", () => {
+describe("a step whose connection to the API server is lost", () => {
   const guarded = { metadata: { resourceVersion: "old" }, spec: { suspend: true } };
   let link: BreakingLink;
   beforeEach(() => {
@@ -79,7 +79,7 @@ describe("a lost connection to the API server", () => {
     link.objects.set(JOB, { metadata: { resourceVersion: "old" } });
   });
 
-  it("is named, is outlasted in an outage, and uses up no time limit", async () => {
+  it("reports the loss and the return, and during an outage waits without using up its timeouts", async () => {
     link.lossMs = 3_000;
     let polls = 0;
     await link.run((kube) =>
@@ -90,14 +90,14 @@ describe("a lost connection to the API server", () => {
     assert.match(link.said.join("\n"), /^.* is lost\..* waits up to 1 min.*\n.* is back after \d+ s\.$/);
   });
 
-  it("is outlasted by a read of OpenBao", async () => {
+  it("completes a read from OpenBao once the connection is back", async () => {
     await link.run(async ({ config }) => {
       const bao = openBaoAt(config.getCurrentCluster()!.server);
       assert.equal((await bao.request("GET", JOB).finally(() => bao.close())).status, 200);
     });
   });
 
-  it("does not leave a request hanging after its return", async () => {
+  it("does not keep waiting for a hanging request once the connection is back", async () => {
     link.hangs = true;
     const started = performance.now();
     await link.run((kube) => kube.get(JOB));
@@ -111,23 +111,23 @@ describe("a lost connection to the API server", () => {
     remove: (kube) => kube.remove(JOB),
   };
   for (const [verb, write] of Object.entries(writes))
-    it(`does not fail a ${verb} that has had its effect`, async () => {
+    it(`repeats a ${verb} whose reply was lost, and succeeds although the first attempt had taken effect`, async () => {
       await link.run(write);
       assert.equal(link.arrived[1], link.arrived[0]);
     });
 
-  it("does not pass somebody else's object off as created", () =>
+  it("reports a conflict, and not a success, if the object that it tries to create is somebody else's", () =>
     assert.rejects(
       link.run((kube) => kube.create(JOBS, NAMED)),
       { status: 409 },
     ));
 
-  it("does not hide a conflict with somebody else's change", async () => {
+  it("reports a conflict if somebody else has changed the object meanwhile", async () => {
     link.meanwhile = () => void link.objects.set(JOB, NAMED);
     await assert.rejects(link.run(writes["patch"]!), { status: 409 });
   });
 
-  it("does not create an object with a generated name twice", async () => {
+  it("does not repeat the creation of an object with a generated name", async () => {
     await assert.rejects(
       link.run((kube) => kube.create(JOBS, {})),
       { reason: "NoAnswer" },
@@ -136,7 +136,7 @@ describe("a lost connection to the API server", () => {
   });
 
   for (const lossMs of [300, 0])
-    it(`is followed by no write if another run has taken the Lease (probes fail for ${lossMs} ms)`, async () => {
+    it(`does not repeat a write if another run has taken the Lease during a loss of ${lossMs} ms`, async () => {
       link.lossMs = lossMs;
       const taken = { metadata: {}, spec: { holderIdentity: "colleague", leaseTransitions: 2 } };
       link.meanwhile = () => void link.objects.set(leasePath("n"), taken);
@@ -145,10 +145,10 @@ describe("a lost connection to the API server", () => {
     });
 
   for (const [when, options] of [
-    ["outside an outage", { isOutage: false }],
-    ["after the time limit", { patienceMs: 200 }],
+    ["if there is no outage", { isOutage: false }],
+    ["once its time limit for waiting has passed", { patienceMs: 200 }],
   ] as const)
-    it(`is named, and fails requests ${when}`, async () => {
+    it(`reports the loss, and lets requests fail ${when}`, async () => {
       link.lossMs = Infinity;
       await link.run(async (kube) => {
         await assert.rejects(kube.mergePatch(JOB, guarded), /no answer from the API server/);

@@ -29,25 +29,25 @@ const REQUESTS: Record<string, (kube: KubeClient) => Promise<unknown>> = {
   stream: (kube) => kube.lines("/a", {}, () => true, { timeoutSeconds: 30 }),
 };
 
-describe("an API server that sends Retry-After", () => {
+describe("the Kubernetes client, if the API server sends Retry-After", () => {
   for (const [kind, send] of Object.entries(REQUESTS))
-    it(`gets a ${kind} ten more times, and no more`, async () => {
+    it(`retries a ${kind} at most ten times after HTTP 429`, async () => {
       await send((await busyServer(10)).kube);
       const { kube, seen } = await busyServer(11);
       await assert.rejects(send(kube), { status: 429 });
       assert.equal(seen.requests, 11);
     });
 
-  it("gets only a read again after a server error", async () => {
+  it("retries a read, but not a write, after a server error (5xx)", async () => {
     await (await busyServer(10, 503)).kube.get("/a");
     await assert.rejects((await busyServer(1, 504)).kube.create("/a", {}), { status: 504 });
   });
 
-  it("gets no write again if the header is not a number", async () => {
+  it("does not retry a write if the header is not a number", async () => {
     await assert.rejects((await busyServer(1, 429, "soon")).kube.create("/a", {}), { status: 429 });
   });
 
-  it("gets no write again after the Lease was lost", async () => {
+  it("does not retry a write after the Lease was lost", async () => {
     const { kube, seen } = await busyServer(1);
     const { context } = new StepFixture("stop");
     const lease = { ...context.lease, assertHeld: async () => assert.equal(seen.requests, 0, "lost") };
@@ -58,7 +58,7 @@ describe("an API server that sends Retry-After", () => {
   const call = { method: "GET", path: "/a" };
   const busy = Object.assign(new KubeError("busy", 429, ""), { retryAfterSeconds: 4 });
 
-  it("is waited for as long as it asks, beyond the gate's timeout", () =>
+  it("waits as long as the server asks, even beyond the gate's timeout", () =>
     withSimulatedTime(async () => {
       const started = Date.now();
       const send = () => (Date.now() - started < 40_000 ? Promise.reject(busy) : Promise.resolve("answer"));
@@ -68,7 +68,7 @@ describe("an API server that sends Retry-After", () => {
       assert.deepEqual(seen, { known: true, value: "answer" });
     }));
 
-  it("is not waited for by a closed client", async () => {
+  it("does not wait or retry once it is closed", async () => {
     let requests = 0;
     const send = () => (requests++, Promise.reject(busy));
     await assert.rejects(followRetryAfter(call, AbortSignal.abort(), send), busy);
