@@ -19,14 +19,14 @@ function faults(values: Record<string, unknown>): string[] {
 describe("the config of the migration methods", () => {
   const snapshot = { file: "/backup/one.snap" };
 
-  it("takes what each path needs", () => {
+  it("is accepted if it has the keys that the chosen method needs", () => {
     assert.deepEqual(faults({ carry: "migrate" }), []);
     assert.deepEqual(faults({ carry: "none", snapshot }), []);
     assert.deepEqual(faults({ carry: "restore", snapshot: { ...snapshot, from: "file" } }), []);
     assert.deepEqual(faults({ carry: "reseed", reseed: { discard: ["secret/"] } }), []);
   });
 
-  it("names what a path lacks, and what belongs to another, all at once", () => {
+  it("is refused with all keys that the method lacks or that belong to another method", () => {
     assert.deepEqual(faults({ carry: "restore" }), ["snapshot"]);
     assert.deepEqual(faults({ carry: "reseed", snapshot }), ["snapshot", "reseed"]);
     assert.deepEqual(faults({ carry: "migrate", snapshot, reseed: { discard: ["x"] } }), [
@@ -36,11 +36,11 @@ describe("the config of the migration methods", () => {
     assert.deepEqual(faults({ carry: "none", snapshot: { ...snapshot, from: "file" } }), ["snapshot.from"]);
   });
 
-  it("refuses a way back, or a clean-up, of file storage that only migrate keeps (F67)", () => {
+  it("is refused with rollback for carry none, and with cleanup for methods that keep no file storage (F67)", () => {
     const cleanup = { fileData: "data-openbao-0" };
     const reseed = { discard: ["x"] };
     assert.deepEqual(faults({ carry: "none", snapshot, rollback: true }), ["rollback"]);
-    // The gate looks what the source was on.
+    // The gate, and not the config, checks which storage the source had.
     assert.deepEqual(faults({ carry: "reseed", reseed, rollback: true }), []);
     for (const values of [
       { carry: "none", snapshot },
@@ -56,7 +56,7 @@ describe("the config of the migration methods", () => {
     );
   });
 
-  it("shows every fault in one go: a broken key hides none between other keys, at any depth", () => {
+  it("reports all faults at once, so that an invalid key hides no conflict between other keys", () => {
     const result = parseConfig({
       carry: "restore",
       stage: "land",
@@ -85,12 +85,12 @@ describe("the config of the migration methods", () => {
     assert.match(printed(found.get("reseed.jobs[0].name")?.fix), /--path '\S+:reseed\.jobs\[0\]\.name'/);
   });
 
-  it("judges nothing between keys of which one is broken", () => {
+  it("reports only the invalid key, and no conflict between that key and others", () => {
     assert.deepEqual(faults({ carry: "everything", snapshot, rollback: true }), ["carry"]);
     assert.deepEqual(faults({ carry: "restore", snapshot: { file: {} } }), ["snapshot.file"]);
   });
 
-  it("knows no key that it does not know", () => {
+  it("is refused with an unknown key or an unknown method", () => {
     assert.deepEqual(faults({ carry: "restore", snapshot: { ...snapshot, maxAge: 3 } }), ["snapshot.maxAge"]);
     assert.deepEqual(faults({ carry: "everything" }), ["carry"]);
   });
@@ -99,7 +99,7 @@ describe("the config of the migration methods", () => {
 describe("the plan of each migration method", () => {
   const ids = (method: MethodName) => planSteps(3, MIGRATION_METHODS[method]).map((step) => step.id);
 
-  it("is what the stages, the plan digest and the journal ask by: stepsOf takes the config's path", async () => {
+  it("determines the steps and the plan digest for a config, here one that restores from a file", async () => {
     const config = configOf({ carry: "restore", snapshot: { file: "/one.snap", from: "file" } });
     const taken = stepsForConfig(config).map((step) => step.id);
     const left = [
@@ -123,12 +123,12 @@ describe("the plan of each migration method", () => {
     assert.deepEqual([own!.carry, other!.carry], ["restore-file", "migrate"]);
   });
 
-  it("stops nothing, and starts nothing, for a source that stays where it is", () => {
+  it("has no step that stops, copies or initialises the server with carry none", () => {
     for (const step of ["stop", "carry", "set-aside", "flip", "roll", "init", "restore"])
       assert.equal(ids("none").includes(step), false, step);
   });
 
-  it("stops only what was snapshotted, and restores before a second node starts (F22, I19)", () => {
+  it("takes a snapshot before the stop with carry restore, and restores it before a second node starts (F22, I19)", () => {
     const plan = ids("restore");
     const order = ["snapshot", "inventory-cutover", "stop", "final-snapshot", "set-aside", "restore"];
     assert.deepEqual(
@@ -138,25 +138,25 @@ describe("the plan of each migration method", () => {
     assert.ok(plan.indexOf("restore") < plan.indexOf("follower-1"));
   });
 
-  it("judges what a reseed would lose before it stops anything (I48)", () => {
+  it("checks what a reseed would lose before it pauses or stops anything (I48)", () => {
     const plan = ids("reseed");
     assert.ok(plan.indexOf("reseed-check-backup") < plan.indexOf("pause"));
     assert.ok(plan.indexOf("reseed-check") < plan.indexOf("stop"));
     assert.ok(plan.indexOf("stop") < plan.indexOf("init"));
   });
 
-  it("has a file for each step", () => {
+  it("has a script file for each step", () => {
     for (const method of METHOD_NAMES)
       for (const step of planSteps(3, MIGRATION_METHODS[method]))
         assert.ok(findStepFile(step.script), step.script);
   });
 });
 
-describe("what a reseed covers (I48)", () => {
+describe("the check of which items a reseed covers (I48)", () => {
   const entry = (name: string, kind = "kv2", mount = "secret/") =>
     ({ name, kind, mount }) as Parameters<typeof coverage>[0][number];
 
-  it("counts by mount and kind what nobody has spoken of, without a name", () => {
+  it("counts the items that are neither rebuilt nor discarded by mount and kind, without their names", () => {
     const seen = coverage(
       [entry("secret/app/a"), entry("secret/other"), entry("secret/x"), entry("kv1/y", "kv1", "kv1/")],
       ["secret/app"],
@@ -169,7 +169,7 @@ describe("what a reseed covers (I48)", () => {
     });
   });
 
-  it("does not ask for what every new store has", () => {
+  it("ignores the items that every new store has, such as the root policy", () => {
     const own = [
       entry("sys/policies/acl/root", "policy", "sys/"),
       entry("sys/auth/token/", "auth", "sys/"),
@@ -179,7 +179,7 @@ describe("what a reseed covers (I48)", () => {
     assert.equal(coverage([entry("sys/policies/acl/app", "policy", "sys/")], [], []).uncovered.length, 1);
   });
 
-  it("covers a path and what lies below it, and no other that begins alike", () => {
+  it("lets a path cover itself and everything below it, but no other path with the same prefix", () => {
     assert.equal(covers("secret/app", "secret/app"), true);
     assert.equal(covers("secret/app", "secret/app/a"), true);
     assert.equal(covers("secret/app", "secret/application"), false);
@@ -187,10 +187,10 @@ describe("what a reseed covers (I48)", () => {
   });
 });
 
-describe("a server that only its own pod reaches", () => {
+describe("the config for a temporary server that listens only on loopback", () => {
   const options = { path: "/scratch/data", nodeId: "openbao-0", address: "openbao-0.internal:8201" };
 
-  it("keeps the audit blocks byte for byte, and nothing else of the source", () => {
+  it("keeps the source's audit blocks byte for byte, and nothing else from an HCL config", () => {
     const audit = 'audit "file" "file/" {\n  options {\n    file_path = "/openbao/audit/audit.log"\n  }\n}';
     const source = `ui = true\nlistener "tcp" { address = "[::]:8200" }\nstorage "raft" { path = "/d" }\n${audit}\nservice_registration "kubernetes" {}\n`;
     const text = loopbackConfig(source, options);
@@ -199,7 +199,7 @@ describe("a server that only its own pod reaches", () => {
     assert.match(text, /address = "127\.0\.0\.1:8200"/);
   });
 
-  it("does the same for a map", () => {
+  it("keeps only the audit settings from a config that is a map", () => {
     const audit = { file: { options: { file_path: "/a" } } };
     const text = loopbackConfig({ audit, storage: { raft: { path: "/d" } }, ui: true }, options);
     const made = JSON.parse(text) as Record<string, unknown>;
@@ -208,8 +208,8 @@ describe("a server that only its own pod reaches", () => {
   });
 });
 
-describe("a Job that is run once more", () => {
-  it("loses what ties it to its first run, and keeps its own labels", () => {
+describe("the spec of a Job that is run again", () => {
+  it("loses the selector, labels and TTL of its first run, and keeps the user's labels", () => {
     const spec = reusableSpec({
       selector: { matchLabels: { "controller-uid": "1" } },
       suspend: true,

@@ -13,7 +13,7 @@ import {
 
 const PLACE = { stack: "prod", context: "eu", namespace: "vault", installed: true };
 
-describe("a command for this user", () => {
+describe("a command that is printed for the user", () => {
   for (const [command, line] of [
     [kubectl(["get", "jobs"]), "kubectl --context eu -n vault get jobs"],
     [kubectl(["get", "nodes"], "cluster"), "kubectl --context eu get nodes"],
@@ -31,7 +31,7 @@ describe("a command for this user", () => {
   ] as const)
     it(`is printed as ${line}`, () => assert.equal(commandLine(command, PLACE), line));
 
-  it("is an npm script in a checkout, where the manual is in docs/", () => {
+  it("uses npm run, and links to docs/, if the program runs from a checkout", () => {
     assert.equal(commandLine(own("status"), { ...PLACE, installed: false }), "npm run status -- prod");
     assert.deepEqual(
       [docsPath("seals.md", false), docsPath("seals.md", true)],
@@ -39,7 +39,7 @@ describe("a command for this user", () => {
     );
   });
 
-  it("reaches the tool with each argument unchanged, whatever a name contains", () => {
+  it("is quoted so that the shell passes each argument unchanged, whatever characters it contains", () => {
     const context = `it's $(a) "b" \`c\`; *`;
     const line = commandLine(kubectl(["get", "a b"], "cluster"), { ...PLACE, context });
     const echoed = execFileSync("sh", ["-c", `kubectl() { printf '%s\\n' "$@"; }; ${line}`], {

@@ -8,15 +8,15 @@ function faults(values: Record<string, unknown>): string[] {
   return result.ok ? [] : result.findings.map(({ key }) => key.replace("openbao-migration:", ""));
 }
 
-describe("config of key shares for people, and of the root token", () => {
-  it("says where the old key goes, and which token is left", () => {
+describe("the config for new key shares and for revoking the root token", () => {
+  it("requires harden.keepKeyIn for new shares, and tokenFile for revoking the root token", () => {
     assert.deepEqual(faults({ harden: { shares, keepKeyIn: "key" } }), []);
     assert.deepEqual(faults({ harden: { shares } }), ["harden.keepKeyIn"]);
     assert.deepEqual(faults({ harden: { rootToken: "revoke" } }), ["tokenFile"]);
     assert.deepEqual(faults({ harden: { rootToken: "revoke" }, tokenFile: "token" }), []);
   });
 
-  it("needs no more key shares than there are, and no single one", () => {
+  it("refuses a threshold of 1, and a threshold above the number of shares", () => {
     for (const needed of [1, 4])
       assert.deepEqual(faults({ harden: { shares: { ...shares, needed }, keepKeyIn: "key" } }), [
         "harden.shares.needed",
@@ -24,11 +24,11 @@ describe("config of key shares for people, and of the root token", () => {
   });
 });
 
-describe("config of delivery argocd", () => {
+describe("the config for delivery argocd", () => {
   const withGit = (delivery: string, files: object) =>
     faults({ stage: "land", delivery, git: { checkout: ".", ...files } });
 
-  it("needs one file in the checkout: the values file or the Application's manifest", () => {
+  it("needs exactly one file in the checkout: the values file or the Application's manifest", () => {
     assert.deepEqual(withGit("argocd", { values: "values.yaml" }), []);
     assert.deepEqual(withGit("argocd", { application: "app.yaml" }), []);
     assert.deepEqual(withGit("argocd", {}), ["git.values"]);

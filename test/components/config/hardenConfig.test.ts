@@ -11,20 +11,20 @@ function faults(values: Record<string, unknown>): string[] {
   return result.ok ? [] : result.findings.map(({ key }) => key.replace("openbao-migration:", ""));
 }
 
-describe("config of stage harden", () => {
-  it("says what the stage is to do, and where the old key goes", () => {
+describe("the config for stage harden", () => {
+  it("requires a task and harden.keepKeyIn, and refuses a new seal together with unseal: people", () => {
     assert.deepEqual(faults({ harden: SEAL }), []);
     assert.deepEqual(faults({}), ["harden"]);
     assert.deepEqual(faults({ harden: { seal: SEAL.seal } }), ["harden.keepKeyIn"]);
     assert.deepEqual(faults({ harden: SEAL, unseal: "people" }), ["harden.seal"]);
   });
 
-  it("is refused where Git would bring the old key back", () => {
+  it("is refused with git.keySecret, because Git would restore the old key", () => {
     const git = { checkout: ".", helmRelease: "hr.yaml", keySecret: "unseal.yaml" };
     assert.deepEqual(faults({ harden: SEAL, git }), ["git.keySecret"]);
   });
 
-  it("adds no step and no value to the other stages, so that no finished step runs again", () => {
+  it("changes neither the steps nor the step inputs of the other stages, so that no finished step runs again", () => {
     const [plain, hardened] = [configOf({ stage: "land" }), configOf({ stage: "harden", harden: SEAL })];
     const others = stepsForConfig(hardened).filter(({ stage }) => stage !== "harden");
     assert.deepEqual(others, stepsForConfig(plain));

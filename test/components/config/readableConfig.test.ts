@@ -27,19 +27,19 @@ function findingsOf(raw: Record<string, unknown>) {
   return result.findings;
 }
 
-describe("a config with one broken key", () => {
+describe("a config with one invalid key", () => {
   for (const [title, broken] of Object.entries({
     "an unknown key": { replica: 3 },
-    "an unknown member": { keySecret: { ...SOUND.keySecret, nmae: "x" } },
-    "a wrong member": { keySecret: { ...SOUND.keySecret, unsealKey: "not a name" } },
+    "an unknown nested key": { keySecret: { ...SOUND.keySecret, nmae: "x" } },
+    "an invalid nested value": { keySecret: { ...SOUND.keySecret, unsealKey: "not a name" } },
     "an incomplete object": { talos: { nodes: ["a"] } },
-    "a wrong value": { podTimeoutSeconds: "soon" },
+    "an invalid value": { podTimeoutSeconds: "soon" },
   }))
-    it(`keeps all other keys and the waivers beside ${title}`, () => {
+    it(`keeps all its other keys and its waivers despite ${title}`, () => {
       assert.deepEqual(readableConfig(parseConfig({ ...SOUND, ...broken })), configOf(SOUND));
     });
 
-  it("reads a key that was set without --path as it was meant, and has the commands that repair it", () => {
+  it("interprets a key that was set without --path as intended, and prints the commands that repair it", () => {
     const raw = { ...SOUND, tls: '{"caSecret":"ca"}', "tls.serverName": "bao.example" };
     const tls = { caSecret: "ca", serverName: "bao.example" };
     assert.deepEqual(readableConfig(parseConfig(raw)), configOf({ ...SOUND, tls }));
@@ -55,7 +55,7 @@ describe("a config with one broken key", () => {
   });
 
   for (const broken of [{ namespace: "Open Bao" }, { keySecret: { name: "Keys!" } }, { delivery: "Helm" }])
-    it(`is the only finding, where the default would give false ones: ${JSON.stringify(broken)}`, async () => {
+    it(`gets only the finding about that key, and none that follow from its default, for ${JSON.stringify(broken)}`, async () => {
       const fixture = helmFixture();
       fixture.kube.drop(SECRET);
       const { report } = await runGate(parseConfig({ stage: "network", ...broken }), fixture.access);
@@ -68,7 +68,7 @@ describe("a config with one broken key", () => {
     assert.ok(!JSON.stringify(findings).includes(UNSEAL_KEY));
   });
 
-  it("keeps the waivers beside a broken one, and offers a new one at the end of the stored list", async () => {
+  it("keeps the valid waivers beside an invalid one, and proposes a new waiver at the next free index", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, {
       spec: { updateStrategy: { type: "RollingUpdate" }, template: { spec: { nodeName: "node-0" } } },
     });

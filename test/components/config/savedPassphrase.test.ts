@@ -19,14 +19,14 @@ describe("a printed Pulumi command, if init has saved the passphrase", () => {
   afterEach(() => process.chdir(before));
   const destroy = (stack = "prod") => stackCommandLine(pulumi("destroy"), stack);
 
-  it("names the file, also inside the stage command, which has set the variable", () => {
+  it("sets PULUMI_CONFIG_PASSPHRASE_FILE, even if it is printed by the stage command, which has already set that variable", () => {
     const expected = "PULUMI_CONFIG_PASSPHRASE_FILE=.pulumi-passphrases/prod pulumi destroy --stack prod";
     assert.equal(destroy(), expected);
     process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = resolve(passphrasePath("prod"));
     assert.equal(destroy(), expected);
   });
 
-  it("is unchanged for another stack, for a config key, and if another passphrase is exported", () => {
+  it("gets no such variable for another stack, for pulumi config set, or if another passphrase is exported", () => {
     assert.match(destroy("other"), /^pulumi /);
     assert.match(stackCommandLine(setConfig({ stage: "land" }), "prod"), /^pulumi /);
     process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = "other";

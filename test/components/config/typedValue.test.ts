@@ -8,7 +8,7 @@ import { typedValue } from "../../../components/config/typedValue";
 
 type Path = readonly (string | number)[];
 
-/** The paths of all text keys below a schema, with one entry for each list and each map of labels. */
+/** Returns the paths of all string keys in a schema, with one sample entry for each list and each map. */
 function textPaths(schema: unknown, path: Path = []): Path[] {
   const one = bareSchema(schema);
   if (one instanceof z.ZodObject)
@@ -18,7 +18,7 @@ function textPaths(schema: unknown, path: Path = []): Path[] {
   return one instanceof z.ZodType && one.type === "string" ? [path] : [];
 }
 
-/** A config with one value at a path, in the way Pulumi hands it over: objects and lists as JSON. */
+/** Returns a config with one value at `path`, as Pulumi passes it: with objects and lists as JSON. */
 function given(path: Path, value: unknown): Record<string, string> {
   const [key, ...rest] = path;
   const inner = rest.reduceRight((held, part) => (part === 0 ? [held] : { [part]: held }), value);
@@ -41,11 +41,11 @@ function finding(values: Record<string, string>) {
   return result.findings[0]!;
 }
 
-describe("config keys that hold text", () => {
+describe("config keys of type string", () => {
   const paths = textPaths(configSchema);
 
   for (const path of paths)
-    it(`keep it, whatever it looks like: ${path.join(".")}`, () => {
+    it(`stay strings even if they look like a number, a boolean or a date: ${path.join(".")}`, () => {
       for (const [value, text] of [
         [123, "123"],
         ["0123", "0123"],
@@ -59,25 +59,25 @@ describe("config keys that hold text", () => {
         assert.equal(at(typedValue(configSchema, plainConfig(given(path, value))), path), text);
     });
 
-  it("are many, nested and in lists", () => {
+  it("are found in the schema by this test, which expects more than 30", () => {
     assert.ok(paths.length > 30);
   });
 
-  it("may be a namespace, a context or a release of digits (pulumi#11499)", () => {
+  it("accept a namespace, context or release that looks like a number or a boolean (pulumi/pulumi#11499)", () => {
     const values = { ...given(["context"], 210987654321), ...given(["namespace"], 123) };
     const { context, namespace, release } = parsed({ ...values, ...given(["release"], "true") });
     assert.deepEqual([context, namespace, release], ["210987654321", "123", "true"]);
   });
 
-  it("are refused where YAML has changed the digits: 2.10 without quotes would be stack 2.1", () => {
+  it("are refused if YAML may have changed their digits, as an unquoted 2.10 becomes 2.1", () => {
     const { key, found, expected } = finding(given(["rehearsal", "stack"], 2.1));
     assert.deepEqual([key, found], ["openbao-migration:rehearsal.stack", "2.1"]);
     assert.match(expected, /^text in quotes/);
   });
 });
 
-describe("config keys that hold something else", () => {
-  it("take a number or a boolean in quotes as well", () => {
+describe("config keys of other types than string", () => {
+  it("accept a number or a boolean in quotes", () => {
     const { replicas, rehearsal, alerts } = parsed({
       ...given(["replicas"], "5"),
       ...given(["rehearsal", "maxAgeHours"], "24"),
@@ -86,16 +86,16 @@ describe("config keys that hold something else", () => {
     assert.deepEqual([replicas, rehearsal.maxAgeHours, alerts.enabled], [5, 24, true]);
   });
 
-  it("are not set while nothing stands behind them", () => {
+  it("count as not set if their value is null or empty", () => {
     const { git, keySecret } = parsed({ ...given(["git"], null), ...given(["keySecret", "name"], null) });
     assert.equal(git, undefined);
-    // Pulumi 3.259 makes an empty text of it.
+    // Pulumi 3.259 passes a null as an empty string.
     const empty = { [`${PROJECT}:tls`]: "", [`${PROJECT}:context`]: "", [`${PROJECT}:replicas`]: "" };
     assert.deepEqual(parsed(empty), parsed({}));
     assert.equal(keySecret.name, "openbao-unseal");
   });
 
-  it("are refused in plain words", () => {
+  it("are refused with a plain description of the allowed values if they are invalid", () => {
     assert.match(
       finding(given(["rollback"], "yes please")).expected,
       /^one of: false, true, keep-writes, one-node$/,

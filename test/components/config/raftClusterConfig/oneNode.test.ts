@@ -22,8 +22,8 @@ const config = configOf({
   git: { checkout: "/platform", helmRelease: "hr.yaml" },
 });
 
-describe("replicas: 1", () => {
-  it("has the steps of a larger cluster but the followers", () => {
+describe("a migration with replicas: 1", () => {
+  it("has the same steps as with three nodes, except those for the followers", () => {
     const ids = stepsForConfig(config).map(({ id }) => id);
     const larger = stepsForConfig({ ...config, replicas: 3 }).map(({ id }) => id);
     assert.deepEqual(
@@ -32,13 +32,13 @@ describe("replicas: 1", () => {
     );
   });
 
-  it("writes its count without a follower before it", async () => {
+  it("writes the replica count 1 into the Helm values in stage replicas", async () => {
     const seen = await recordResources(true, () => new ReplicasStage("replicas", { config }));
     const { inputs } = seen.find(({ type }) => type.startsWith("kubernetes:"))!;
     assert.deepEqual(inputs["spec"], { values: { server: { ha: { replicas: 1 } } } });
   });
 
-  it("names three nodes to join, so that more replicas need no other server config", () => {
+  it("lists three nodes in retry_join, so that adding replicas later needs no new server config", () => {
     const source = 'storage "file" {\n  path = "/data"\n}\nlistener "tcp" {\n  tls_disable = 1\n}\n';
     const text = String(chartConfig(source, {}, { release: "openbao", namespace: "openbao", replicas: 1 }));
     assert.deepEqual(text.match(/openbao-\d\.openbao-internal/g), [
@@ -48,13 +48,13 @@ describe("replicas: 1", () => {
     ]);
   });
 
-  it("leaves OpenBao's exemption from a floor of replicas in Git", () => {
+  it("keeps OpenBao's exemption from the policy for minimum replicas in Git", () => {
     const git = { ...config.git!, replicaFloor: "floor.yaml" };
     assert.equal(landPlan(git, config, []).replicaFloor, undefined);
     assert.equal(landPlan(git, { ...config, replicas: 3 }, []).replicaFloor, "floor.yaml");
   });
 
-  it("has no alerts on voters", () => {
+  it("has no alerts about voters, but has the alert for a missing leader", () => {
     const { groups } = alertRules({ namespace: "openbao", release: "openbao", replicas: 1 });
     const alerts = groups.flatMap(({ rules }) => rules).map(({ alert }) => alert);
     assert.deepEqual(
@@ -64,7 +64,7 @@ describe("replicas: 1", () => {
     assert.ok(alerts.includes("OpenBaoNoLeader"));
   });
 
-  it("passes the gate on a cluster of one node whose policies close Raft's ports", async () => {
+  it("passes the gate on a single Kubernetes node, even if network policies close Raft's ports", async () => {
     const fixture = standaloneFixture();
     for (const node of ["node-1", "node-2"]) fixture.kube.drop(`/api/v1/nodes/${node}`);
     const settings = { ...config, git: undefined, stage: "verify" as const };
@@ -76,7 +76,7 @@ describe("replicas: 1", () => {
     );
   });
 
-  it("lets a run after landing take in the followers that the values have brought, sealed still", async () => {
+  it("passes the gate when replicas is raised to 3 after stage land and the new followers are still sealed", async () => {
     const fixture = raftFixture();
     const steps = stepsForConfig(config).filter(({ stage }) => stage !== "rollback" && stage !== "cleanup");
     const done = steps.flatMap(({ id }) => [[id, "act"] as const, [id, "done"] as const]);
@@ -94,7 +94,7 @@ describe("replicas: 1", () => {
     );
   });
 
-  it("has done stage replicas with one voter, and a larger cluster has not", async () => {
+  it("counts stage replicas as done with one voter, which replicas: 3 does not", async () => {
     const fixture = soleRaftFixture();
     assert.equal(observedStage(await fixture.readState(config)), "replicas");
     assert.equal(observedStage(await fixture.readState({ ...config, replicas: 3 })), "cutover");

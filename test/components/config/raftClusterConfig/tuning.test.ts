@@ -28,7 +28,9 @@ function configOf(more: object): MigrationConfig {
   return result.config;
 }
 
-/** What runs after the cutover, and what stage land writes, of the same source. */
+/**
+ * Returns the Raft config that the cutover applies and the one that stage land commits, for the same source.
+ */
 async function bothConfigs(
   more: object,
   largest: number,
@@ -55,8 +57,8 @@ async function bothConfigs(
   return { live: live.raftConfig, landed: (parse(text) as Release).spec.values.server.ha.raft.config };
 }
 
-describe("Raft's limit and timing in the server config", () => {
-  it("are written as text and as a map, and not at OpenBao's own values", () => {
+describe("Raft's max_entry_size and performance_multiplier in the server config", () => {
+  it("are written into an HCL or map config if they are set, and are left out otherwise", () => {
     const tuned = { ...NAMES, maxEntrySize: 2_097_152, performanceMultiplier: 1 };
     assert.match(
       raftConfig(FILE, tuned) as string,
@@ -67,38 +69,38 @@ describe("Raft's limit and timing in the server config", () => {
     assert.doesNotMatch(raftConfig(FILE, NAMES) as string, /performance_multiplier|max_entry_size/);
   });
 
-  it("have room for twice the largest value and for its key: Raft counts both (I13)", () => {
+  it("allow for twice the largest value plus its key, because Raft counts both (I13)", () => {
     const fileOf = (value: number) => Math.floor((value * 4) / 3 / 2);
     const limit = 1024 * 1024;
     assert.equal(maxEntryBytes(fileOf(limit - 33 * 1024)), limit);
     assert.equal(maxEntryBytes(fileOf(limit - 32 * 1024)), 2 * limit);
   });
 
-  it("let a transaction hold the largest entry, too (I13)", () => {
+  it("come with a larger max_transaction_size if the largest entry needs that (I13)", () => {
     const text = (mib: number) => raftConfig(FILE, { ...NAMES, maxEntrySize: mib * 1024 * 1024 }) as string;
     assert.doesNotMatch(text(4), /max_transaction_size/);
     assert.match(text(8), /max_entry_size = "8388608"\n {2}max_transaction_size = "16777216"\n/);
   });
 
-  it("are the same in Git as in the cluster: a landing must not take the limit away (I13)", async () => {
+  it("are the same in the commit as in the cluster, so that stage land does not lower the limit (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000);
     assert.match(String(live), /performance_multiplier = "1"\n.*max_entry_size = "4194304"/);
     assert.equal(landed, live);
   });
 
-  it("take in what was written since stage backup, as step key-proof-cutover saw it (I13)", async () => {
+  it("allow for a larger entry that step key-proof-cutover has found since stage backup (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000, "backup");
     assert.match(String(live), /max_entry_size = "4194304"/);
     assert.equal(landed, live);
   });
 
-  it("are left out on both sides where OpenBao's own are asked for", async () => {
+  it("are left out in both the cluster and the commit if they equal OpenBao's defaults", async () => {
     const { live, landed } = await bothConfigs({ performanceMultiplier: 5 }, 1000);
     assert.doesNotMatch(String(live), /performance_multiplier|max_entry_size/);
     assert.equal(landed, live);
   });
 
-  it("are refused outside OpenBao's range, by the key", () => {
+  it("are refused, with the config key's name, if the multiplier is not a whole number from 1 to 10", () => {
     for (const performanceMultiplier of [0, 11, 1.5, "fast"]) {
       const result = parseConfig({ stage: "network", performanceMultiplier });
       assert.ok(!result.ok);
