@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { gitEnvironment } from "../../../components/local/gitIgnore";
 import { tempFolder } from "../../support/tempFolder";
 
-/** A temporary folder, in which the real git shows what it would pick up. */
+/** A temporary folder in which the real git command shows which files it would add. */
 export class GitFolder {
   readonly path = tempFolder("git-folder");
 

@@ -17,7 +17,7 @@ const SUFFIXES = [
   ".s-init-4",
 ];
 
-describe("the rules that keep a file out of Git", () => {
+describe("the ignore rules that keep a sensitive file out of Git", () => {
   keepEnvironment("PATH", "HOME");
   let folder: GitFolder;
   beforeEach(() => void (folder = new GitFolder()));
@@ -37,7 +37,7 @@ describe("the rules that keep a file out of Git", () => {
       folder = linked;
     },
   }))
-    it(`cover a file of any name and its drafts, and no other file, ${when}`, () => {
+    it(`cover a file of any name and its temporary files, and no other file, ${when}`, () => {
       prepare();
       for (const name of NAMES) assert.deepEqual(ignoreOutput(folder.at(`new [1]/${name}`)), []);
       for (const name of NAMES)
@@ -48,7 +48,7 @@ describe("the rules that keep a file out of Git", () => {
       assert.deepEqual(folder.added(), others);
     });
 
-  it("are added once, and keep a last line that has no line end", () => {
+  it("are added only once, and do not damage a last line that has no line break", () => {
     const rules = folder.put(".gitignore", "other");
     folder.put("other");
     ignoreInput(folder.put("key"));
@@ -58,7 +58,7 @@ describe("the rules that keep a file out of Git", () => {
     assert.deepEqual(folder.added(), [".gitignore"]);
   });
 
-  it("override an exception, and change a tracked .gitignore only if nothing else does that", () => {
+  it("override a negated pattern, and change a tracked .gitignore only if there is no other way", () => {
     trackRules("/a.json\n!*.json\n");
     assert.deepEqual(ignoreInput(folder.put("keys/a.json")), []);
     assert.deepEqual(folder.added(), []);
@@ -66,7 +66,7 @@ describe("the rules that keep a file out of Git", () => {
     assert.deepEqual(folder.added(), [".gitignore"]);
   });
 
-  it("outlast a move of the folder, and a stash of its .gitignore", () => {
+  it("still apply after the folder is moved, or its .gitignore is stashed", () => {
     folder.commit();
     folder.put(".gitignore");
     for (const name of ["key", "old/key"]) ignoreInput(folder.put(name));
@@ -76,14 +76,14 @@ describe("the rules that keep a file out of Git", () => {
     assert.ok(existsSync(folder.at("key")));
   });
 
-  it("cover the target of a link", () => {
+  it("cover the target of a symbolic link", () => {
     const link = new GitFolder().at("link");
     symlinkSync(folder.put("key"), link);
     ignoreInput(link);
     assert.deepEqual(folder.added(), []);
   });
 
-  it("need no git command", () => {
+  it("are written even if git is not installed", () => {
     folder.commit();
     const path = process.env["PATH"];
     process.env["PATH"] = folder.at("nothing");
@@ -92,7 +92,7 @@ describe("the rules that keep a file out of Git", () => {
     assert.deepEqual(folder.added(), []);
   });
 
-  it("leave a read-only folder alone", () => {
+  it("are not written into a read-only folder, and that is no error", () => {
     const token = folder.put("token");
     chmodSync(folder.path, 0o555);
     const isRoot = process.geteuid?.() === 0;
@@ -106,7 +106,7 @@ describe("the rules that keep a file out of Git", () => {
     assert.deepEqual(readdirSync(folder.path), ["token"]);
   });
 
-  it("cover a file whose .gitignore cannot be written, and are not written through a link", () => {
+  it("still cover a file if its .gitignore is a symbolic link, without writing through that link", () => {
     symlinkSync(folder.put("rules"), folder.at(".gitignore"));
     folder.git("init", "--quiet");
     assert.deepEqual(ignoreInput(folder.put("key")), []);
@@ -123,7 +123,7 @@ describe("the rules that keep a file out of Git", () => {
     assert.deepEqual(readdirSync(folder.path), [".vault-token", "k8s"]);
   });
 
-  it("come with a command that ends the tracking of a file or folder, and keeps it on the disk", () => {
+  it("come with a command that untracks an already tracked file or folder, and keeps it on the disk", () => {
     const files = [...NAMES, "key.before-1", "state/stacks/prod.json", "cc"].map((name) => folder.put(name));
     folder.commit();
     const warn = (): string[] => [

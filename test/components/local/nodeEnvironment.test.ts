@@ -11,7 +11,7 @@ import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
 import { needs } from "../../support/needs";
 
-describe("what a runner's environment says to Node", () => {
+describe("the guard against unsafe settings in Node's environment", () => {
   const guarded = (env: NodeJS.ProcessEnv, then = "") =>
     spawnSync(
       process.execPath,
@@ -23,18 +23,18 @@ describe("what a runner's environment says to Node", () => {
     );
 
   for (const sections of ["http", "timer,NET", "*"]) {
-    it(`stops before the first request where NODE_DEBUG=${sections} would print its token`, () => {
+    it(`stops the program if NODE_DEBUG=${sections} would print requests with their tokens`, () => {
       const { status, stderr } = guarded({ NODE_DEBUG: sections });
       assert.notEqual(status, 0);
       assert.ok(stderr.includes(`NODE_DEBUG is "${sections}": Node would print each request with its token`));
     });
   }
 
-  it("lets a NODE_DEBUG be that prints no request", () => {
+  it("allows a NODE_DEBUG that prints no requests", () => {
     assert.equal(guarded({ NODE_DEBUG: "timer" }).status, 0);
   });
 
-  it("stops where Node would write its memory, and the keys with it, into a file", () => {
+  it("stops the program if NODE_OPTIONS would write a heap snapshot, which would contain the keys", () => {
     const { status, stderr } = guarded({ NODE_OPTIONS: "--heapsnapshot-near-heap-limit=1" });
     assert.notEqual(status, 0);
     assert.match(
@@ -44,14 +44,14 @@ describe("what a runner's environment says to Node", () => {
   });
 
   needs("Linux", "prlimit").it(
-    "leaves no core dump of a process that may hold keys, to a crash handler neither",
+    "disables core dumps, also those for a crash handler, because the process may hold keys",
     () => {
       const { stdout } = guarded({}, 'process.stdout.write(fs.readFileSync("/proc/self/limits"))');
       assert.match(stdout, /Max core file size +1 /);
     },
   );
 
-  it("does not switch off the check of the API server's certificate", async () => {
+  it("still verifies the API server's certificate with NODE_TLS_REJECT_UNAUTHORIZED=0", async () => {
     const folder = tempFolder("kubeconfig");
     const certificates = new TestCertificates();
     const server = createServer(certificates.signed("api", "IP:127.0.0.1"), (_request, response) =>
@@ -78,15 +78,18 @@ describe("what a runner's environment says to Node", () => {
   });
 });
 
-describe("a kubeconfig that cannot be read", () => {
+describe("the error for an invalid kubeconfig", () => {
   const USER = "users:\n- name: a\n  user:\n";
   const texts: Record<string, [text: string, says: RegExp]> = {
-    "a line beside the token": [`${USER}    token: canary\n   bad: x\n`, /is not a kubeconfig \(line \d\)/],
-    "a token that YAML takes for an alias": [`${USER}    token: *canary\n`, /is not a kubeconfig/],
+    "a badly indented line after the token": [
+      `${USER}    token: canary\n   bad: x\n`,
+      /is not a kubeconfig \(line \d\)/,
+    ],
+    "a token that YAML reads as an alias": [`${USER}    token: *canary\n`, /is not a kubeconfig/],
     "a user without a name": ["users:\n- user: {token: canary}\n", /users\[0\]\.name is missing$/],
   };
   for (const [what, [text, says]] of Object.entries(texts))
-    it(`is told without its token, as a step's error goes to Pulumi's log: ${what}`, () => {
+    it(`does not quote the token if the file has ${what}`, () => {
       const folder = tempFolder("kubeconfig");
       const before = process.env["KUBECONFIG"];
       try {

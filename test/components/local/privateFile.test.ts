@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { temporaryPathFor, replacePrivateFile } from "../../../components/local/privateFile";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("a private file, where somebody has planted a symlink (F65)", () => {
+describe("writing a private file where somebody has planted a symbolic link (F65)", () => {
   let folder = "";
   beforeEach(() => (folder = tempFolder("private-file")));
 
   for (const [where, placeOf] of [
-    ["at its draft", temporaryPathFor],
-    ["at its own place", (path: string) => path],
+    ["at the temporary file's path", temporaryPathFor],
+    ["at the file's own path", (path: string) => path],
   ] as const) {
-    it(`${where}, is made anew, and the link's target stays as it was`, () => {
+    it(`creates a regular file with mode 0600, and leaves the link's target unchanged, if the link is ${where}`, () => {
       const [path, target] = [join(folder, "names.txt"), join(folder, "target")];
       writeFileSync(target, "somebody's", { mode: 0o644 });
       symlinkSync(target, placeOf(path));
