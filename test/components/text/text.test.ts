@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
 import { amount, cutLines, reportLine } from "../../../components/text/text";
 
-/** Bytes: Go's bufio.Scanner, by which Pulumi's command plugin reads a step, takes no longer line and then reads no more. */
+/**
+ * Pulumi's command plugin reads a step's output with Go's bufio.Scanner, which stops at a line of more bytes
+ * than this.
+ */
 const SCANNER = 64 * 1024;
 const LONG = "\u{1F511}".repeat(100_000);
 
-describe("what a step prints", () => {
-  it("has no line that ends the command plugin's reading, and so the step", () => {
+describe("a step's output lines", () => {
+  it("are cut below 64 KiB, where Pulumi's command plugin would stop reading, and the JSON result stays valid", () => {
     for (const line of cutLines(`one\n${LONG}\nthree`).split("\n"))
       assert.ok(Buffer.byteLength(line) < SCANNER);
     const report = reportLine({ why: LONG, observed: { names: [LONG] } });
@@ -14,7 +17,7 @@ describe("what a step prints", () => {
     assert.doesNotThrow(() => JSON.parse(report) as unknown);
   });
 
-  it("is left as it is below that", () => {
+  it("are left unchanged if they are short", () => {
     const report = { step: "flip", result: "done", observed: { replicas: 1 } };
     assert.equal(reportLine(report), JSON.stringify(report));
     assert.equal(cutLines("one\ntwo"), "one\ntwo");
@@ -22,7 +25,7 @@ describe("what a step prints", () => {
 });
 
 describe("a count with its noun", () => {
-  it("has the plural for every count but one", () => {
+  it("uses the plural for every count except one", () => {
     assert.deepEqual(
       [amount(0, "node"), amount(1, "entry"), amount(2, "entry"), amount(3, "unseal key")],
       ["0 nodes", "1 entry", "2 entries", "3 unseal keys"],

@@ -7,7 +7,7 @@ import {
 } from "../../../components/text/version";
 
 describe("a version", () => {
-  it("has the numbers with which it begins, and any other text has none", () =>
+  it('is parsed into its leading numbers, and text such as "latest" has none', () =>
     assert.deepEqual(["v2.5.1-rc1", "3.19.0+g3d8990f", "2", "latest", ""].map(versionNumbers), [
       [2, 5, 1],
       [3, 19, 0],
@@ -21,13 +21,13 @@ describe("a version", () => {
     assert.equal(compareVersions("1.2", "1.2.0"), 0);
   });
 
-  it("reaches a minimum with its first pre-release, and never if it is unreadable", () =>
+  it("satisfies a minimum from that minimum's first pre-release on, and never if it cannot be parsed", () =>
     assert.deepEqual(
       ["2.6.9", "v2.7.0-beta1", "2.10.0", "3", "latest"].map((one) => isAtLeast(one, "2.7")),
       [false, true, true, true, false],
     ));
 
-  it("is known to be older only by a number that both versions have", () => {
+  it("counts as older only if a number that both versions have is lower", () => {
     assert.deepEqual(
       ["2.6.1", "2.5", "2.6", "2", "2.6.2", "latest", undefined].map((one) => isKnownToBeOlder(one, "2.6.2")),
       [true, true, false, false, false, false, false],
