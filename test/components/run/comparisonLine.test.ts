@@ -4,8 +4,8 @@ import { Refused } from "../../../components/run/step";
 import { runWithNext } from "../../../components/steps/runStep";
 import { StepFixture } from "../../support/fixtures/stepContext";
 
-describe("the last line of a comparison", () => {
-  it("counts the entries that were judged, and names each other kind of difference", () =>
+describe("the summary line of a comparison", () => {
+  it("gives the number of compared items, and the count of each kind of difference", () =>
     assert.equal(
       comparisonSentence({
         equal: 1000,
@@ -20,13 +20,13 @@ describe("the last line of a comparison", () => {
       "Compared 1,010 items: 1 lost, 2 older than before, 3 with newer writes, 4 changed, 6 allowed to differ",
     ));
 
-  it("is not made up if a count is missing", () =>
+  it("is left out if the count of equal or of lost items is missing", () =>
     assert.deepEqual(
       [{ equal: 3 }, { lost: 0 }].map((counts) => comparisonSentence(counts)),
       [undefined, undefined],
     ));
 
-  it("is logged before a refusal, whose journal entry gets the counts", async () => {
+  it("is logged even if the step then refuses, and the refusal's journal entry gets the counts", async () => {
     const { context, said } = new StepFixture("compare-verify");
     const judge = () => {
       throw new Refused("lost", "F23");

@@ -9,7 +9,7 @@ import type { Step } from "../../../components/run/step";
 import { runWithNext } from "../../../components/steps/runStep";
 import { StepFixture } from "../../support/fixtures/stepContext";
 
-/** Runs a step that only logs, in a process of its own. @returns the first line of each message */
+/** Runs a step that only logs, as if in a new process. Returns the first line of each message. */
 async function run(fixture: StepFixture, id: string, state: "todo" | "done" = "todo"): Promise<string[]> {
   const step: Step = {
     id,
@@ -33,7 +33,7 @@ describe("the notice that OpenBao is down", () => {
     ["stop", "roll", "unseal-0"],
     ["rollback-stop", "rollback-values", "rollback-unseal"],
   ] as const) {
-    it(`is logged before each step acts after ${stop}, with what to type, and is withdrawn by ${unseal}`, async () => {
+    it(`is logged with the status command before each step after ${stop}, until ${unseal} announces the end of the outage`, async () => {
       const fixture = await new StepFixture(stop).done(stop);
       assert.deepEqual(await run(fixture, between), [OUTAGE_BEGINS, "acting"]);
       assert.match(
@@ -47,7 +47,7 @@ describe("the notice that OpenBao is down", () => {
   }
 
   for (const sealed of [true, false])
-    it(`is ${sealed ? "about a restart" : "not logged"} if the pod has copied the data, and is ${sealed ? "sealed" : "unsealed"}`, async () => {
+    it(`${sealed ? "speaks of a restart" : "is not logged"} if the init container has copied the data and the server is ${sealed ? "sealed" : "unsealed"}`, async () => {
       const fixture = new StepFixture("flip");
       await fixture.context.journal.append({ step: "stop", beat: "done", observed: { copiesInPod: true } });
       const request = () => Promise.resolve({ status: 200, body: { initialized: true, sealed } });
@@ -75,7 +75,7 @@ describe("the notice that OpenBao is down", () => {
       assert.deepEqual(await run(fixture, "rollback-values"), [...notice, "acting"]);
     });
 
-  it("is withdrawn if key holders have unsealed the server between two runs", async () => {
+  it("is followed by the end of the outage even if key holders have unsealed the server between two runs", async () => {
     assert.deepEqual(await run(await new StepFixture("stop").done("stop"), "unseal-0", "done"), [
       OUTAGE_ENDS,
     ]);

@@ -25,26 +25,34 @@ function gateWith(scenario: Scenario, fault?: (typeof FAULTS)[number]) {
   return fixture.gate(configOf(config));
 }
 
-describe("a sick server or a missing token, at any point of a migration or a rollback", () => {
-  itInShares("does not change the phase, and lets no stage run with fewer checks", 200, async (runs) => {
-    const cases = fc.tuple(scenarios, fc.constantFrom(...FAULTS));
-    for (const [scenario, fault] of fc.sample(cases, runs)) {
-      const [healthy, sick] = [await gateWith(scenario), await gateWith(scenario, fault)];
-      const phase = phaseIn(healthy.state);
-      const where = `${fault} in ${JSON.stringify(scenario)}`;
-      assert.deepEqual([phaseIn(sick.state), sick.observed], [phase, healthy.observed], where);
-      // A server that is down in this phase is the cutover's outage, which checks must not prolong.
-      if (phase.name === "switching") continue;
-      const skipped = sick.report.rows
-        .filter(
-          ({ outcome }, at) =>
-            ["NONE", "DONE"].includes(outcome) && healthy.report.rows[at]!.outcome !== outcome,
-        )
-        .map(({ check, outcome, judgement }) => `${check.id} ${outcome} ${judgement.found}`)
-        .join("; ");
-      assert.doesNotMatch(skipped, /DONE|cutover|migrat|on Raft|being added|is done/, `${skipped}: ${where}`);
-      // A check may have no server or token to examine. Only a rollback may run then.
-      assert.ok(skipped === "" || blocks(sick.report) || sick.config.rollback, `${skipped}: ${where}`);
-    }
-  });
+describe("an unhealthy server or a missing token, at any point of a migration or a rollback", () => {
+  itInShares(
+    "does not change the phase that the gate detects, and lets no stage run with fewer checks",
+    200,
+    async (runs) => {
+      const cases = fc.tuple(scenarios, fc.constantFrom(...FAULTS));
+      for (const [scenario, fault] of fc.sample(cases, runs)) {
+        const [healthy, sick] = [await gateWith(scenario), await gateWith(scenario, fault)];
+        const phase = phaseIn(healthy.state);
+        const where = `${fault} in ${JSON.stringify(scenario)}`;
+        assert.deepEqual([phaseIn(sick.state), sick.observed], [phase, healthy.observed], where);
+        // In this phase, a server that is down means the cutover's outage, which the checks must not prolong.
+        if (phase.name === "switching") continue;
+        const skipped = sick.report.rows
+          .filter(
+            ({ outcome }, at) =>
+              ["NONE", "DONE"].includes(outcome) && healthy.report.rows[at]!.outcome !== outcome,
+          )
+          .map(({ check, outcome, judgement }) => `${check.id} ${outcome} ${judgement.found}`)
+          .join("; ");
+        assert.doesNotMatch(
+          skipped,
+          /DONE|cutover|migrat|on Raft|being added|is done/,
+          `${skipped}: ${where}`,
+        );
+        // A check may have no server or token to examine. Only a rollback may run then.
+        assert.ok(skipped === "" || blocks(sick.report) || sick.config.rollback, `${skipped}: ${where}`);
+      }
+    },
+  );
 });

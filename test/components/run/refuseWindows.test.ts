@@ -4,7 +4,7 @@ import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 
 const AS_WINDOWS = 'data:text/javascript,Object.defineProperty(process, "platform", { value: "win32" })';
 
-describe("a Node that reports Windows as its platform", () => {
+describe("the program on native Windows", () => {
   for (const command of [
     "package/cli.cjs init --help",
     "components/cli/launch.cjs status --help",
@@ -12,7 +12,7 @@ describe("a Node that reports Windows as its platform", () => {
     "program.cjs",
     "rehearsal/setup.mjs",
   ])
-    it(`is sent to WSL by ${command}`, () => {
+    it(`refuses to run, and recommends WSL 2, when it is started as ${command}`, () => {
       const args = ["--import", AS_WINDOWS, ...command.split(" ")];
       const { status, stdout, stderr } = spawnSync(process.execPath, args, {
         cwd: PROJECT_ROOT,

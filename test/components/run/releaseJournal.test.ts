@@ -58,14 +58,15 @@ async function finding(fixture: GateFixture, id = "other-migration") {
 }
 
 const RECORDS: Record<string, (fixture: GateFixture) => unknown> = {
-  "its entries": (fixture) => withJournalOf(fixture, ["first", LANDED]),
-  "the settings of release 1.1.0": (fixture) => withJournal(fixture, LANDED),
-  "the Raft members of release 1.0.0": (fixture) => withJournal(fixture, [...PEERS, ...LANDED]),
+  "the release name in its journal entries": (fixture) => withJournalOf(fixture, ["first", LANDED]),
+  "the settings that version 1.1.0 has stored": (fixture) => withJournal(fixture, LANDED),
+  "the Raft members that version 1.0.0 has recorded": (fixture) =>
+    withJournal(fixture, [...PEERS, ...LANDED]),
 };
 
-describe("a second release in a namespace with a journal", () => {
+describe("a second OpenBao release in a namespace whose journal is from a first release", () => {
   for (const [record, land] of Object.entries(RECORDS))
-    it(`is healthy for status, init and the gate, if the first is known by ${record}`, async () => {
+    it(`is shown as available and not migrated, and the gate names the first release, if that is identified by ${record}`, async () => {
       const fixture = second();
       await land(fixture);
       await storeSettingsOf("first", fixture);
@@ -81,7 +82,7 @@ describe("a second release in a namespace with a journal", () => {
         assert.notDeepEqual(await readJournalOf(fixture.kube, { ...config, release }), []);
     });
 
-  it("may begin when the first has landed and the ConfigMaps that the finding names are deleted", async () => {
+  it("may begin once the first has landed, and the ConfigMaps that the gate's finding names are deleted", async () => {
     const fixture = withJournalOf(second(), ["first", LANDED]);
     await storeSettingsOf("first", fixture);
     fixture.kube.put(`${NS}/configmaps/${LAYERS.raft}`, {});
@@ -120,39 +121,49 @@ describe("a second release in a namespace with a journal", () => {
       "finished",
       ["first", [...LANDED, ["cleanup-file-data", "act"], ["cleanup-file-data", "done"]]],
     ],
-    ["was begun by an older release", "finished", [undefined, BEGUN], ["first", LANDED]],
+    [
+      "was begun by an older version of the program and has landed",
+      "finished",
+      [undefined, BEGUN],
+      ["first", LANDED],
+    ],
     ["was rolled back, but is still paused", "unfinished", ["first", STILL_PAUSED]],
     ["was rolled back", undefined, ["first", ROLLED_BACK]],
     [
-      "has only been unsealed since this one began",
+      "has only been unsealed since the second release began",
       undefined,
       ["first", LANDED],
       ["openbao", BEGUN],
       ["first", [["unseal-command", "done"]]],
     ],
-    ["began after this one had landed", "later", ["openbao", LANDED], ["first", BEGUN]],
-    ["was rolled back after this one had landed", "later", ["openbao", LANDED], ["first", ROLLED_BACK]],
+    ["began after the second release had landed", "later", ["openbao", LANDED], ["first", BEGUN]],
+    [
+      "was rolled back after the second release had landed",
+      "later",
+      ["openbao", LANDED],
+      ["first", ROLLED_BACK],
+    ],
   ];
   for (const [title, state, ...parts] of STATES)
-    it(`takes the other migration for ${state ?? "no obstacle"} if it ${title}`, async () => {
+    it(`classifies the other release's migration as ${state ?? "no obstacle"} if that ${title}`, async () => {
       const { run, other } = await readReleaseJournal(withJournalOf(second(), ...parts).kube, OWN);
       assert.equal(other?.state, state);
       assert.equal(run?.entries.length, parts.find(([release]) => release === "openbao")?.[1].length ?? 0);
     });
 
-  it("keeps the entries of an older release with the first when the second is rolled back", async () => {
+  it("does not claim the first release's unnamed entries from an older version after its own rollback", async () => {
     const { kube } = withJournalOf(second(), [undefined, [...PEERS, ...LANDED]], ["openbao", ROLLED_BACK]);
     assert.equal((await readJournalOf(kube, OWN)).length, ROLLED_BACK.length);
   });
 
-  it("is not given the first one's key Secret by init", async () => {
+  it("does not get the first release's key Secret from init", async () => {
     const fixture = withJournalOf(second(), ["first", LANDED]);
     assert.equal((await init(fixture)).keySecret?.name, "openbao-unseal");
     await storeSettingsOf("first", fixture);
     assert.equal((await init(fixture)).keySecret, undefined);
   });
 
-  it("is told to wait, and does not show the first one's run as its own", async () => {
+  it("is told by status to wait for the first migration, whose active run is not shown as its own", async () => {
     const fixture = withJournalOf(second(), ["first", UNTIL_STOP]);
     const spec = { holderIdentity: "run of first", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
     fixture.kube.put(LEASE, { spec });
@@ -167,25 +178,25 @@ describe("a second release in a namespace with a journal", () => {
     ["its cutover", UNTIL_STOP],
     ["a rollback", STILL_PAUSED],
   ] as const)
-    it(`does not take the Argo CD Application that the first has paused in ${phase} for its own`, async () => {
+    it(`does not mistake the Argo CD Application that the first release has paused in ${phase} for its own`, async () => {
       const { kube } = withJournalOf(second(), ["first", entries]);
       const path = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/first";
       kube.put(path, {}).put(pauseSecretPath("openbao"), { data: secretData(PIN_KEY, { path }) });
       assert.equal(await readApplication(kube, { ...OWN, delivery: "argocd" }), undefined);
     });
 
-  it("is not sent to stage land if the first has to finish its rollback", async () => {
+  it("is told that the first release must finish its migration or rollback if that rollback is still paused", async () => {
     const { outcome, remedy } = await finding(withJournalOf(second(), ["first", STILL_PAUSED]));
     assert.equal(outcome, "FAIL");
     assert.match(JSON.stringify(remedy), /Finish the migration of first, or its rollback/);
   });
 });
 
-describe("a landed release beside a later migration", () => {
+describe("a landed release in a namespace where another release's migration has begun since", () => {
   const first = (): GateFixture =>
     withJournalOf(withNeighbour(raftFixture(), "next"), ["openbao", LANDED], ["next", UNTIL_STOP]);
 
-  it("keeps its status, and runs no further stage", async () => {
+  it("is still shown as complete by status, but the gate lets it run no further stage", async () => {
     const { phase, clients, next } = await status(first());
     assert.deepEqual([phase, clients.served], ["landed", true]);
     assert.match(next.text, /^The migration is complete/);
@@ -194,7 +205,7 @@ describe("a landed release beside a later migration", () => {
     assert.match(judgement.found, /^the migration of next has begun/);
   });
 
-  it("is adopted by init without the other one's settings", async () => {
+  it("is adopted by init without the other release's stored settings", async () => {
     const fixture = first();
     await storeSettings(fixture.kube, configOf({ release: "next", replicas: 1 }), undefined, false);
     const { migration } = await init(fixture);
@@ -203,7 +214,7 @@ describe("a landed release beside a later migration", () => {
     assert.equal(migration.whyDerived, "the migration of next has replaced them");
   });
 
-  it("leaves the other one's inventories when it has saved a snapshot", async () => {
+  it("does not delete the other migration's inventories when it cleans up after a snapshot", async () => {
     const { kube } = first();
     const key = await inventoryKey(kube, "openbao");
     const journal = new Journal(kube, "openbao", "me", undefined, 0, "openbao");
@@ -213,7 +224,7 @@ describe("a landed release beside a later migration", () => {
 });
 
 describe("the first release of a namespace", () => {
-  it("is told by init and the first preview that another one on file storage must wait", async () => {
+  it("gets a warning from init and the preview that another release on file storage must wait for it", async () => {
     const fixture = withNeighbour(standaloneFixture(), "keeper");
     const { outcome, judgement } = await finding(fixture, "other-releases");
     assert.equal(outcome, "WARN");
@@ -223,15 +234,15 @@ describe("the first release of a namespace", () => {
   });
 
   for (const [what, fixture] of [
-    ["it is alone", standaloneFixture],
-    ["the other one is on Raft", second],
+    ["it is the only release", standaloneFixture],
+    ["the other release is already on Raft", second],
   ] as const)
-    it(`is told nothing if ${what}`, async () => {
+    it(`gets no warning about other releases if ${what}`, async () => {
       assert.equal((await finding(fixture(), "other-releases")).outcome, "PASS");
       assert.equal((await init(fixture())).neighbours, undefined);
     });
 
-  it("continues a journal that names no release", async () => {
+  it("continues a journal whose entries name no release", async () => {
     const fixture = withJournal(second(), UNTIL_STOP);
     assert.equal((await readJournalOf(fixture.kube, OWN)).length, UNTIL_STOP.length);
     assert.equal((await finding(fixture)).outcome, "PASS");

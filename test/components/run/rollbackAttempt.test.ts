@@ -7,10 +7,10 @@ import { runWithNext } from "../../../components/steps/runStep";
 import { pausedOnRaft } from "../../support/fixtures/stepContext";
 import { simulateTime } from "../../support/simulatedTime";
 
-describe("the input of a rollback's steps", () => {
+describe("the attempt time that makes Pulumi run a rollback's steps again", () => {
   simulateTime();
 
-  it("changes with each attempt after the stop, and stays that of the attempt that has ended the rollback", () => {
+  it("changes with each attempt after the stop, and no longer changes once an attempt has finished the rollback", () => {
     const runs = [
       ["stop"],
       ["rollback-begin"],
@@ -29,7 +29,7 @@ describe("the input of a rollback's steps", () => {
     assert.equal(times.join(), "0,0,2,3,3,3,6");
   });
 
-  it("changes after an attempt that has only found finished steps", async () => {
+  it("also changes after an attempt whose steps only found their work already done", async () => {
     const fixture = await (await pausedOnRaft("rollback-begin").done("rollback-begin")).done("rollback-stop");
     const { context } = fixture;
     const before = rollbackAttemptTime(await context.journal.entries());

@@ -4,7 +4,7 @@ import { ignoreRecordedBackups } from "../../../components/run/sensitiveFiles";
 import { GitFolder } from "../local/gitFolder";
 
 describe("a backup that only the journal names", () => {
-  it("is ignored by Git if it is on this machine", () => {
+  it("is added to Git's ignore rules if the file exists on this machine", () => {
     const folder = new GitFolder();
     const files = [folder.put("backups/daily"), folder.at("elsewhere")];
     ignoreRecordedBackups(

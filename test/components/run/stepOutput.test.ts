@@ -10,10 +10,10 @@ function written(withEvents: boolean, write: (output: StepOutput) => void): stri
   return text.trimEnd();
 }
 
-describe("what a step prints", () => {
+describe("a step's output", () => {
   const remedy = ["Read its log:", kubectl(["logs", "openbao-0"]), setConfig({ carry: "none" })];
 
-  it("has each command on a line of its own, for this user, and says last how to continue", () => {
+  it("shows each command of a refusal on its own line, with the user's context and stack, and ends with how to continue", () => {
     const place = { ...PLACE, installed: true };
     const text = messageText("no room [F33]", remedy, place);
     assert.deepEqual(written(false, (output) => output.failure("stop", "refused", text, place)).split("\n"), [
@@ -26,14 +26,14 @@ describe("what a step prints", () => {
     ]);
   });
 
-  it("names no context in a command for key holders", () => {
+  it("leaves the Kubernetes context out of a command for key holders", () => {
     assert.equal(
       messageText("Type:", [keyHolderKubectl(["get", "pods"])], PLACE),
       "Type:\n  kubectl -n openbao get pods",
     );
   });
 
-  it("is read back as the reason and the remedy, wherever Pulumi puts the JSON line", () => {
+  it("is parsed back into a failure's reason and remedy, wherever Pulumi inserts the step's JSON result line", () => {
     const text = messageText("no room", remedy, PLACE);
     const lines = written(true, (output) => output.failure("stop", "failed", text, PLACE)).split("\n");
     for (let at = 0; at <= lines.length; at++) {
@@ -43,7 +43,7 @@ describe("what a step prints", () => {
     }
   });
 
-  it("has the same readable text with and without events", () => {
+  it("has the same readable text with and without machine-readable events", () => {
     const write = (output: StepOutput) => output.message("carry", { type: "progress" }, "half done");
     assert.equal(written(false, write), "carry: half done");
     assert.equal(removeEvents(written(true, write)), "carry: half done\n");
@@ -68,6 +68,6 @@ describe("what a step prints", () => {
     }
   });
 
-  it("ignores half an event, and an event of an unknown type", () =>
+  it("is parsed without a truncated event and without an event of an unknown type", () =>
     assert.deepEqual(parseEvents('@event {"type":"mess\n@event {"type":"other","step":"a","text":""}'), []));
 });

@@ -4,7 +4,7 @@ import { planSteps } from "../../../components/run/plan";
 import { stepTitle } from "../../../components/run/stepTitles";
 
 describe("the title of a step", () => {
-  it("says what each step of each migration method does, and differs from the others of its stage", () => {
+  it('is a short "-ing" phrase, and is unique within its stage, for every migration method', () => {
     for (const method of Object.values(MIGRATION_METHODS)) {
       const steps = planSteps(5, method);
       for (const { id } of steps) assert.match(stepTitle(id), /^[A-Z][a-z]+ing .{5,30}$/, id);
@@ -12,9 +12,10 @@ describe("the title of a step", () => {
     }
   });
 
-  it("names the follower", () => assert.equal(stepTitle("follower-2"), "Adding follower 2"));
+  it("includes the follower's number for a follower step", () =>
+    assert.equal(stepTitle("follower-2"), "Adding follower 2"));
 
-  it("is the id of a step that this release does not know", () => {
+  it("is just the step's id if this release does not know the step", () => {
     for (const id of ["later-step", "constructor"]) assert.equal(stepTitle(id), id);
   });
 });

@@ -16,8 +16,8 @@ async function store(kube: FakeKube, values: Record<string, unknown>, isPastStop
   return readSettings(kube, "openbao");
 }
 
-describe("the stored settings", () => {
-  it("leave out only the config keys that are local, sensitive or a request", () => {
+describe("the settings that are stored in the cluster for other operators", () => {
+  it("leave out only the config keys that are local, sensitive, or request an action such as a rollback", () => {
     assert.equal(
       Object.keys(configSchema.shape)
         .filter((key) => !(key in settingsSchema.shape))
@@ -62,7 +62,7 @@ describe("the stored settings", () => {
     ['{"format":1,"coversCutover":true,"settings":{"replicas":2}}', /^settings.replicas is not valid$/],
     [" ".repeat(300_000), /longer than/],
   ] as const)
-    it(`are not used, and are replaced, if they are "${text.trim()}"`, async () => {
+    it(`are reported as invalid, and are replaced, if their text is ${text.trim() === "" ? "too long" : text}`, async () => {
       const kube = new FakeKube().put(PATH, { data: { "settings.json": text } });
       assert.match((await readSettings(kube, "openbao"))?.fault ?? "", fault);
       assert.equal((await store(kube, {}, true))?.coversCutover, false);

@@ -15,13 +15,13 @@ function ids(settings: Partial<RoundSettings>, journal: readonly JournalEntry[] 
   return plannedRounds({ ...THREE, ...settings }, journal).map(({ id }) => id);
 }
 
-describe("the rounds of the key holders", () => {
-  it("are six with three nodes, and the last is the snapshot drill or else a restart of the first server", () => {
+describe("the planned rounds in which key holders unseal a server", () => {
+  it("are six with three nodes, and the last is for the snapshot drill or else for a restart of the first server", () => {
     assert.deepEqual(ids({ hasSnapshotDrill: true }), [...UNTIL_VERIFY, "snapshot-drill.1"]);
     assert.deepEqual(ids({}), [...UNTIL_VERIFY, "restart-nodes.0"]);
   });
 
-  it("include the restart of a single node, and one round for each further follower", () => {
+  it("include a restart if there is only one node, and one more round for each additional follower", () => {
     assert.deepEqual(ids({ replicas: 1, hasSnapshotDrill: true }).slice(3), [
       "restart-nodes.0",
       "snapshot-drill.1",
@@ -36,7 +36,7 @@ describe("the rounds of the key holders", () => {
     ]);
   });
 
-  it("each have their own words, and name a step of the plan in its stage", () => {
+  it("each have a distinct description, and belong to a step and stage of the plan", () => {
     for (const path of [MIGRATION_METHODS.migrate, MIGRATION_METHODS.none])
       for (const replicas of [1, 3, 7]) {
         const rounds = plannedRounds({ ...THREE, method: path, replicas, hasSnapshotDrill: true }, []);

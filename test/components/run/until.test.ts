@@ -5,15 +5,18 @@ import { KubeError } from "../../../components/cluster/kubeClient";
 import { until } from "../../../components/run/until";
 import { Refused } from "../../../components/run/step";
 
-describe("a wait", () => {
+describe("a polling wait (until)", () => {
   const passing: Record<string, Error> = {
-    "no connection": new OpenBaoUnreachable("openbao-0: refused"),
-    "a server's own error": new UnexpectedReply("openbao-0: HTTP 503", 503),
-    "a standby that does not reach its new leader yet": new UnexpectedReply("openbao-0: HTTP 307", 307),
-    "an API server that is away": new KubeError("no answer", 0, "NoAnswer"),
+    "a refused connection to OpenBao": new OpenBaoUnreachable("openbao-0: refused"),
+    "an HTTP 503 from OpenBao": new UnexpectedReply("openbao-0: HTTP 503", 503),
+    "a redirect from a standby that cannot reach its new leader yet": new UnexpectedReply(
+      "openbao-0: HTTP 307",
+      307,
+    ),
+    "no answer from the API server": new KubeError("no answer", 0, "NoAnswer"),
   };
   for (const [title, failure] of Object.entries(passing)) {
-    it(`goes on after ${title}, and tells of it when its time is over`, async () => {
+    it(`continues after ${title}, and reports that error if it times out`, async () => {
       let looks = 0;
       const look = () => (++looks === 1 ? Promise.reject(failure) : Promise.resolve({ value: looks }));
       assert.equal(await until("x", 5, look), 2);
@@ -26,12 +29,12 @@ describe("a wait", () => {
 
   const final: Record<string, Error> = {
     "a refusal": new Refused("no", "F1"),
-    "a missing right": new KubeError("HTTP 403", 403, "Forbidden"),
-    "a token that is not known": new UnexpectedReply("HTTP 403", 403),
-    "another wait's end": new KubeError("waited", 0, "Timeout"),
+    "a missing Kubernetes permission": new KubeError("HTTP 403", 403, "Forbidden"),
+    "a token that OpenBao rejects": new UnexpectedReply("HTTP 403", 403),
+    "the timeout of an inner wait": new KubeError("waited", 0, "Timeout"),
   };
   for (const [title, failure] of Object.entries(final))
-    it(`ends at once with ${title}`, async () => {
+    it(`fails at once on ${title}`, async () => {
       await assert.rejects(
         until("x", 5, () => Promise.reject(failure)),
         (error: unknown) => error === failure,

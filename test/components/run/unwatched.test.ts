@@ -11,7 +11,7 @@ import { tempFolder } from "../../support/tempFolder";
 const CLOSED = /the terminal of this run was closed/;
 const yes = () => Promise.resolve(true);
 
-describe("a run whose terminal closes", () => {
+describe("a run whose terminal has closed", () => {
   keepEnvironment(WATCHER_FILE);
   let file: string;
   beforeEach(() => void (file = process.env[WATCHER_FILE] = join(tempFolder("watcher"), "file")));
@@ -29,12 +29,12 @@ describe("a run whose terminal closes", () => {
       assert.ok(await whileWatched(new StepFixture(step).context, yes));
   });
 
-  it("rolls back a cutover that has failed in the outage", async () => {
+  it("may still roll back a cutover that has failed during the outage", async () => {
     assert.ok(await whileWatched((await new StepFixture("rollback-begin").done("stop")).context, yes));
     await refuseUnwatchedOutage(() => Promise.resolve(false));
   });
 
-  it("stops no available server, also after the command was killed", async () => {
+  it("does not stop an available server, also if the stage command was killed instead", async () => {
     await assert.rejects(refuseUnwatchedOutage(yes), CLOSED);
     writeFileSync(file, runIdentity(process.pid));
     await refuseUnwatchedOutage(yes);
@@ -42,7 +42,7 @@ describe("a run whose terminal closes", () => {
     await assert.rejects(refuseUnwatchedOutage(yes), CLOSED);
   });
 
-  it("does not keep the stack locked while a trial waits for key holders", async () => {
+  it("stops waiting for key holders in a trial, so that it does not keep the stack locked", async () => {
     writeFileSync(file, runIdentity(process.pid));
     const wait = () => (rmSync(file), until("key shares", 20, () => Promise.resolve({ seen: "none" })));
     await assert.rejects(whileWatched(new StepFixture("trial").context, wait), CLOSED);
@@ -51,7 +51,7 @@ describe("a run whose terminal closes", () => {
   for (const [title, step, observed, end, isOutage] of [
     ["a refused stop", "stop", {}, ["stop", "refused", "F24"], false],
     [
-      "a refused stop that has prepared the copy",
+      "a refused stop that has already prepared the copy in the pod",
       "stop",
       { copiesInPod: true },
       ["stop", "refused", "F24"],
@@ -59,10 +59,16 @@ describe("a run whose terminal closes", () => {
     ],
     ["a failed stop", "stop", {}, ["stop", "failed", "F24"], true],
     ["a refused rollback", "rollback-stop", {}, ["rollback-stop", "refused", "F24"], false],
-    ["a rollback whose pause broke", "rollback-stop", {}, ["rollback-stop", "refused", "F53"], true],
+    [
+      "a rollback-stop that refused because somebody ended the pause",
+      "rollback-stop",
+      {},
+      ["rollback-stop", "refused", "F53"],
+      true,
+    ],
     ["a cancelled rollback", "rollback-stop", {}, ["follower-1", "act", ""], false],
   ] as const)
-    it(`${isOutage ? "continues" : "ends"} after ${title}`, async () => {
+    it(`${isOutage ? "continues, because OpenBao may be down," : "ends, because OpenBao is not down,"} after ${title}`, async () => {
       const { context } = new StepFixture("rollback-begin");
       await context.journal.append({ step, beat: "act", observed });
       await context.journal.append({ step: end[0], beat: end[1], observed: { why: `no [${end[2]}]` } });

@@ -20,8 +20,8 @@ import { configOf, SECRET, standaloneFixture } from "../../../support/fixtures/g
 
 const AT = "2026-11-24T08:30:00.000Z";
 
-describe("hostile evidence", () => {
-  it("of any form is refused in a short line, never with a crash (F63)", () => {
+describe("manipulated rehearsal evidence", () => {
+  it("is refused with a short message, and never causes a crash, whatever form it has (F63)", () => {
     fc.assert(
       fc.property(hostileValue, (value) => {
         const parsed = parseEvidence(value);
@@ -31,7 +31,7 @@ describe("hostile evidence", () => {
     );
   }).timeout(60_000);
 
-  it("with any one part changed is refused: nothing of it is unbound (F64)", () => {
+  it("never proves a stage with altered data, whichever single part of it is changed (F64)", () => {
     const whole = evidence(AT);
     const text = JSON.stringify(whole);
     let changed = 0;
@@ -45,7 +45,7 @@ describe("hostile evidence", () => {
           if (JSON.stringify(other) === text) return;
           changed++;
           const parsed = parseEvidence(other);
-          // Stages that are not claimed prove nothing; those that are must be the true ones.
+          // Evidence may lose a stage, which then proves nothing. Every stage that remains must be unchanged.
           const claimed = "evidence" in parsed ? Object.entries(parsed.evidence.stages) : [];
           for (const [stage, one] of claimed) assert.deepEqual(one, whole.stages[stage as Stage]);
           if (claimed.length > 0)
@@ -58,13 +58,13 @@ describe("hostile evidence", () => {
   }).timeout(60_000);
 });
 
-describe("hostile config values", () => {
+describe("hostile strings in the config or on the command line", () => {
   const text = fc.oneof(
     fc.constantFrom(...HOSTILE_TEXTS.filter((one) => one !== "" && one.length < 400)),
     fc.string({ unit: codePoint, minLength: 1, maxLength: 60 }),
   );
 
-  it("reach a step whole and as data: what went in comes out (F62)", () => {
+  it("reach a step's input unchanged, and without raw control characters in its environment (F62)", () => {
     let accepted = 0;
     fc.assert(
       fc.property(text, text, text, text, (context, checkout, helmRelease, volatile) => {
@@ -90,7 +90,7 @@ describe("hostile config values", () => {
     assert.ok(accepted > propertyRuns(2500).numRuns, `${accepted} accepted`);
   }).timeout(60_000);
 
-  it("are no stage, stack or flag of npm run stage (F62)", () => {
+  it("are either refused by npm run stage, or give only a harmless stack name (F62)", () => {
     fc.assert(
       fc.property(
         fc.array(fc.oneof(text, fc.constantFrom("prod", "backup", "--yes")), { maxLength: 4 }),
@@ -110,7 +110,7 @@ describe("hostile config values", () => {
     );
   }).timeout(60_000);
 
-  it("meet no shell: processes are started from argv arrays, and nothing is put into a shell's text (F62)", () => {
+  it("cannot reach a shell, because no source file starts one with interpolated text (F62)", () => {
     const files = readdirSync(join(PROJECT_ROOT, "components"), { recursive: true, encoding: "utf8" });
     const code = files.filter((file) => file.endsWith(".ts"));
     assert.ok(code.length > 100);
@@ -122,8 +122,8 @@ describe("hostile config values", () => {
   });
 });
 
-describe("answers of 1 MB", () => {
-  it("leave a small snapshot, report and facts behind: memory is bounded (F63)", async () => {
+describe("API responses with values of 1 MB", () => {
+  it("do not make the gate's state, report or saved facts grow beyond fixed limits (F63)", async () => {
     const big = "x".repeat(1_000_000);
     const fixture = standaloneFixture();
     const { access, kube } = fixture;

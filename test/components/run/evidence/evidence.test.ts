@@ -19,17 +19,17 @@ const faultOf = (value: unknown): string => {
   return "fault" in parsed ? parsed.fault : "none";
 };
 
-describe("evidence of a run", () => {
-  it("is what the journal says, stage by stage", () => {
+describe("the evidence of which stages a run has passed", () => {
+  it("is built from the journal's entries, stage by stage", () => {
     assert.deepEqual(buildEvidence(journalRun(evidence(AT))), evidence(AT));
     assert.equal(faultOf(evidence(AT)), "none");
   });
 
-  it("survives the JSON of a stack output", () => {
+  it("is still valid after a round trip through the JSON of a stack output", () => {
     assert.equal(faultOf(JSON.parse(JSON.stringify(evidence(AT)))), "none");
   });
 
-  it("leaves out what a restored or copied journal brings from another run (F64)", () => {
+  it("leaves out the entries of a journal that was restored or copied from another run (F64)", () => {
     assert.deepEqual(buildEvidence(journalRun(evidence(AT), "run-b")).stages, {});
   });
 
@@ -48,7 +48,7 @@ describe("evidence of a run", () => {
     assert.notEqual(cutover, undefined);
   });
 
-  it("takes a stage's first own entry, whatever other runs' entries lie before it", () => {
+  it("uses the run's own entries, even if entries of another run come before them", () => {
     const own = journalRun(evidence(AT));
     const foreign = journalRun(evidence(AT, PLAN, undefined, "run-b"));
     const mixed = { ...own, entries: [...foreign.entries, ...own.entries] };
@@ -56,15 +56,15 @@ describe("evidence of a run", () => {
   });
 });
 
-describe("evidence of another stack", () => {
-  it("is refused when it is absent or of another form", () => {
+describe("the rehearsal evidence from another stack", () => {
+  it("is refused if it is missing or has an unexpected format", () => {
     assert.match(faultOf(undefined), /exports no evidence/);
     for (const value of ["yes", 1, [], {}, { format: 2 }, { ...evidence(AT), extra: 1 }]) {
       assert.match(faultOf(value), /cannot be read/);
     }
   });
 
-  it("is refused with a stage of another run among its own (F64)", () => {
+  it("is refused if one of its stages comes from another run (F64)", () => {
     const a = evidence(AT);
     const b = evidence(AT, PLAN, undefined, "run-b");
     const mixed = { ...a, stages: { ...a.stages, cutover: b.stages.cutover } };
@@ -74,11 +74,11 @@ describe("evidence of another stack", () => {
     );
   });
 
-  it("is refused under another run's id (F64)", () => {
+  it("is refused if its run id was replaced (F64)", () => {
     assert.match(faultOf({ ...evidence(AT), runId: "run-b" }), /does not belong to run run-b/);
   });
 
-  it("is refused with another time, plan or digest than was bound (F64)", () => {
+  it("is refused if a stage's time, plan or plan digest was changed (F64)", () => {
     const of = evidence(AT);
     const verify = of.stages.verify!;
     const plan = { ...PLAN, openbao: "2.6.2" };
@@ -91,15 +91,15 @@ describe("evidence of another stack", () => {
     }
   });
 
-  it("is refused with a stage taken out of the middle (F64)", () => {
+  it("is refused if a stage in the middle was removed (F64)", () => {
     const of = evidence(AT);
     const { backup: _backup, ...stages } = of.stages;
     assert.match(faultOf({ ...of, stages }), /^stage cutover: /);
   });
 });
 
-describe("plan digest", () => {
-  it("does not depend on the order of the parts, and on each part", () => {
+describe("the plan that a rehearsal must match", () => {
+  it("has a digest that depends on every part, but not on the order of the parts", () => {
     assert.equal(
       planDigest(Object.fromEntries(Object.entries(PLAN).reverse()) as typeof PLAN),
       planDigest(PLAN),
@@ -108,14 +108,14 @@ describe("plan digest", () => {
       assert.notEqual(planDigest({ ...PLAN, [part]: "x" }), planDigest(PLAN));
   });
 
-  it("names each part that differs, with both values", () => {
+  it("is compared part by part, and each difference is named with both values", () => {
     assert.deepEqual(planDifferences(PLAN, { ...PLAN, chart: "openbao 0.30.0", replicas: "5" }), [
       "replicas: rehearsed 3, here 5",
       "chart: rehearsed openbao 0.29.2, here openbao 0.30.0",
     ]);
   });
 
-  it("holds the program: one changed byte in a script, file name or pinned package changes it (F66)", () => {
+  it("has a program digest that changes with any script, file name or pinned dependency, but not with the docs (F66)", () => {
     const root = tempFolder("program");
     const put = (name: string, text: string) => writeFileSync(join(root, name), text);
     mkdirSync(join(root, "components/steps"), { recursive: true });
@@ -146,10 +146,11 @@ describe("plan digest", () => {
     assert.equal(new Set([before, script, file, installed, digestOfProgram(root)]).size, 5);
   });
 
-  it("of this checkout is a SHA-256", () => assert.match(programDigest(), /^[0-9a-f]{64}$/));
+  it("has a SHA-256 as the program digest of this checkout", () =>
+    assert.match(programDigest(), /^[0-9a-f]{64}$/));
 });
 
-describe("a stage is passed", () => {
+describe("a stage", () => {
   const entry = (step: string, kind: JournalEntry["beat"], program = "p1"): JournalEntry => ({
     time: AT,
     holder: RUN,
@@ -160,25 +161,26 @@ describe("a stage is passed", () => {
   });
   const whole = ["a", "b"].flatMap((step) => [entry(step, "act"), entry(step, "done")]);
 
-  it("when each step acted and was done", () => assert.equal(notPassed(whole, ["a", "b"], "p1"), undefined));
+  it("counts as passed if each of its steps has acted and finished", () =>
+    assert.equal(notPassed(whole, ["a", "b"], "p1"), undefined));
 
-  it("not without one of its steps", () => {
+  it("does not count as passed if one of its steps is missing from the journal", () => {
     assert.equal(notPassed(whole, ["a", "b", "c"], "p1"), "step c was not done in this run");
     assert.equal(notPassed([], ["a"], "p1"), "step a was not done in this run");
   });
 
-  it("not by another version of the program (F66)", () => {
+  it("does not count as passed if another version of the program did one of its steps (F66)", () => {
     assert.match(notPassed(whole, ["a", "b"], "p2") ?? "", /^step a was not done by this version/);
     const late = [...whole.slice(0, 3), entry("b", "done", "p2")];
     assert.match(notPassed(late, ["a", "b"], "p1") ?? "", /^step b was not done by this version/);
   });
 
-  it("when a killed run's act had done a step's work, or the next one's", () => {
+  it("counts as passed if a killed step had already done its own work and the next step's", () => {
     const killed = [entry("a", "act"), entry("a", "found"), entry("b", "found")];
     assert.equal(notPassed(killed, ["a", "b"], "p1"), undefined);
   });
 
-  it("not when its steps only found their work done: somebody else moved this cluster (F5)", () => {
+  it("does not count as passed if its steps only found their work done, because somebody else migrated the cluster (F5)", () => {
     const found = ["a", "b", "c"].map((step) => entry(step, "found"));
     assert.match(
       notPassed(found, ["a", "b", "c"], "p1") ?? "",

@@ -17,8 +17,8 @@ function afterOf(values: object, id: string): readonly string[] | undefined {
   return ids.includes(id) ? ids.slice(0, ids.indexOf(id)).slice(-1) : undefined;
 }
 
-describe("steps that only some configs ask for", () => {
-  it("are left out with the config's defaults, and nothing waits for them", () => {
+describe("optional steps, which only some configs need", () => {
+  it("are left out of the plan with the default config", () => {
     const ids = stepsForConfig(configOf()).map(({ id }) => id);
     assert.deepEqual(
       planSteps(3)
@@ -37,7 +37,7 @@ describe("steps that only some configs ask for", () => {
     assert.deepEqual(afterOf({}, "services"), ["compare-restarted"]);
   });
 
-  it("leave no gap: what waited for one waits for what that one waited for", () => {
+  it("are inserted at their place in the order, so that the next step follows them only if they are configured", () => {
     assert.deepEqual(afterOf(RESEED, "unseal-0"), ["init"]);
     const git = { checkout: ".", helmRelease: "a.yaml", keySecret: "unseal.yaml" };
     assert.deepEqual(afterOf({ ...RESEED, git }, "unseal-0"), ["git-keys"]);
@@ -45,17 +45,17 @@ describe("steps that only some configs ask for", () => {
     assert.deepEqual(afterOf({ git }, "land-git"), ["git-keys-land"]);
   });
 
-  it("come before what they stand in front of", () => {
+  it("run directly before the step that needs them: talos-firewall before network-probe, external-secrets before services", () => {
     assert.ok(afterOf(TALOS, "network-probe")?.includes("talos-firewall"));
     assert.ok(afterOf(SAMPLE, "services")?.includes("external-secrets"));
   });
 
-  it("need nodes: subnets alone are for the checkout only", () => {
+  it("do not include talos-firewall if the config has only subnets and no Talos nodes", () => {
     const config = { talos: { nodeSubnets: ["10.0.0.0/24"] } };
     assert.equal(afterOf(config, "talos-firewall"), undefined);
   });
 
-  it("alone get their values, so that no other step runs again for them", () => {
+  it("are the only steps that receive their config keys, so that a change of those keys repeats no other step", () => {
     const config = configOf({ ...TALOS, ...SAMPLE });
     const plain = stepInput("services", configOf());
     assert.deepEqual(stepInput("services", config), plain);
@@ -63,7 +63,7 @@ describe("steps that only some configs ask for", () => {
     assert.deepEqual(stepInput("external-secrets", config).externalSecrets, config.externalSecrets);
   });
 
-  it("get what people have accepted wherever two inventories are compared or the issuer is checked, and nowhere else", () => {
+  it("receive inventory.accepted, like all other steps, only if they compare inventories or check the issuer", () => {
     const config = configOf({ inventory: { accepted: ["0123abcd"], namesFile: "names" } });
     const told = planSteps(3).filter(({ id }) => stepInput(id, config).accepted !== undefined);
     assert.deepEqual(
@@ -88,17 +88,17 @@ describe("steps that only some configs ask for", () => {
   });
 });
 
-describe("rights that only some clusters and configs need (F59)", () => {
+describe("permissions that only some clusters and configs need (F59)", () => {
   const named = async (kube: FakeKube, values: object) =>
     (await optionalPermissions(kube, configOf({ ...values }))).map(
       (right) => `${right.stage}: ${permissionName(right)}${right.namespace ? ` in ${right.namespace}` : ""}`,
     );
 
-  it("are none with the defaults", async () => {
+  it("are not required with the default config", async () => {
     assert.deepEqual(await named(new FakeKube(), {}), []);
   });
 
-  it("are asked for by what is there and what is configured", async () => {
+  it("are required for Cilium if it is installed, and for TLS, ExternalSecrets and alerts if they are configured", async () => {
     const kube = new FakeKube().serve("/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies");
     const values = { ...SAMPLE, alerts: { enabled: true }, tls: { caSecret: "ca" } };
     assert.deepEqual(await named(kube, values), [
@@ -110,18 +110,18 @@ describe("rights that only some clusters and configs need (F59)", () => {
   });
 });
 
-describe("config of the platform's parts", () => {
+describe("the config for Talos, ExternalSecrets and TLS", () => {
   const faults = (values: object): string[] => {
     const result = parseConfig({ stage: "network", ...values });
     return result.ok ? [] : result.findings.map(({ key }) => key.replace("openbao-migration:", ""));
   };
 
-  it("takes subnets of both families, and writes IPv6 as Talos shows it", () => {
+  it("accepts IPv4 and IPv6 subnets, and normalises IPv6 as Talos shows it", () => {
     const { talos } = configOf({ talos: { nodeSubnets: ["10.0.0.0/24", "FD00:0:0::/064"] } });
     assert.deepEqual(talos?.nodeSubnets, ["10.0.0.0/24", "fd00::/64"]);
   });
 
-  it("names each value that is no subnet, no node or no name", () => {
+  it("reports each invalid subnet, node, name or path by its key", () => {
     assert.deepEqual(
       faults({ talos: { nodeSubnets: ["10.0.0.0/33", "x", "10.0.0.1"], nodes: ["--help"] } }),
       ["talos.nodeSubnets[0]", "talos.nodeSubnets[1]", "talos.nodeSubnets[2]", "talos.nodes[0]"],
@@ -136,7 +136,7 @@ describe("config of the platform's parts", () => {
     ]);
   });
 
-  it("asks for the subnets when a file for the rule is named", () => {
+  it("requires the key talos if git.talosPatch is set", () => {
     const git = { checkout: ".", helmRelease: "a.yaml", talosPatch: "talos.yaml" };
     assert.deepEqual(faults({ git }), ["talos"]);
   });

@@ -5,7 +5,7 @@ import { outageSteps, preStopSteps, rollbackOutageSteps } from "../../../../comp
 import { PLAN_TEXT, planText } from "../../../support/planText";
 
 describe("the plan of steps", () => {
-  it("has the steps of plan.txt on every migration method", () => {
+  it("matches the recorded plan.txt for every migration method", () => {
     const text = readFileSync(PLAN_TEXT, "utf8");
     assert.equal(
       planText(),
@@ -14,7 +14,7 @@ describe("the plan of steps", () => {
     );
   });
 
-  it("names the steps that step stop repeats, and those that its process goes on with", () => {
+  it("names, for each method, the steps that step stop repeats first, and those that then run in its process", () => {
     const around = Object.values(MIGRATION_METHODS).map((method) =>
       [preStopSteps(method), outageSteps(method)].map((steps) => steps.map(({ id }) => id).join(" ")),
     );
@@ -34,7 +34,7 @@ describe("the plan of steps", () => {
     ]);
   });
 
-  it("names the steps that the process of step rollback-stop continues with", () => {
+  it("names the steps that run in the process of step rollback-stop, after that step", () => {
     assert.deepEqual(
       rollbackOutageSteps(MIGRATION_METHODS.migrate).map(({ id }) => id),
       ["rollback-swap", "rollback-values", "rollback-unseal"],
