@@ -8,7 +8,7 @@ import { withJournal } from "../../support/fixtures/movedStates";
 import { recordResources } from "../../support/recordResources";
 
 describe("the Helm values of stage cutover", () => {
-  it("have the settings for what the steps of the same run have found in the store (I13, F118)", async () => {
+  it("include the entry size limit and cache setting that earlier steps of the same run have found necessary (I13, F118)", async () => {
     const [fixture, config] = [standaloneFixture(), configOf({ stage: "cutover" })];
     const live = await readLiveConfig(fixture.kube, config, []);
     assert.doesNotMatch(JSON.stringify(live.raftConfig), /max_entry_size|disable_cache/);
@@ -23,7 +23,7 @@ describe("the Helm values of stage cutover", () => {
     assert.match(JSON.stringify(values?.inputs), /max_entry_size = \\"2097152.*disable_cache = true/);
   });
 
-  it("end the program with a plain message if they cannot be read again", async () => {
+  it("are not applied, and the program exits with a plain message, if the live config cannot be read again", async () => {
     const exit = mock.method(process, "exit", () => undefined);
     const logged = mock.method(pulumi.log, "error", () => Promise.resolve());
     const live = { raftConfig: "outdated", rereadRaftConfig: () => Promise.reject(new Error("no answer")) };

@@ -9,7 +9,10 @@ const audit = (type: string, options: string) =>
   `audit "${type}" "to" {\n  options {\n    ${options}\n  }\n}\n`;
 const MAP = { listener: { tcp: { tls_disable: 1 } }, storage: { file: { path: "/d" } } };
 
-/** Whether the Raft config that is made of this one is a secret for Pulumi: it stands in the state and in each preview. */
+/**
+ * Returns whether Pulumi treats the derived Raft config as a secret. Otherwise it shows in the state and in
+ * each preview.
+ */
 async function isSecret(config: string | object): Promise<boolean> {
   const values = { server: { standalone: { enabled: true, config } } };
   const kube = {
@@ -23,20 +26,20 @@ async function isSecret(config: string | object): Promise<boolean> {
   return pulumi.Output.isInstance(raftConfig) && pulumi.isSecret(raftConfig);
 }
 
-describe("a server config that holds a credential is a secret for Pulumi", () => {
+describe("the Raft config in Pulumi's state and previews", () => {
   const held: Record<string, string | object> = {
-    "a seal's token": `${STORAGE}seal "transit" {\n  token = "canary"\n}\n`,
-    "the headers of an audit device":
+    "is secret if it contains a seal's token": `${STORAGE}seal "transit" {\n  token = "canary"\n}\n`,
+    "is secret if it contains the headers of an audit device":
       STORAGE + audit("http", String.raw`headers = "{\"Authorization\":\"canary\"}"`),
-    "an audit device's address with a secret path":
+    "is secret if it contains an audit device's URL, whose path may be a credential":
       STORAGE + audit("http", 'uri = "https://hooks.invalid/canary"'),
-    "an address with a password": `${STORAGE}telemetry {\n  circonus_api_url = "https://ann:canary@a.invalid"\n}\n`,
-    "a token that is commented out": `${STORAGE}seal "transit" {\n  # token = "canary"\n}\n`,
-    "the headers in a map": {
+    "is secret if it contains a URL with a password": `${STORAGE}telemetry {\n  circonus_api_url = "https://ann:canary@a.invalid"\n}\n`,
+    "is secret if it contains a token that is commented out": `${STORAGE}seal "transit" {\n  # token = "canary"\n}\n`,
+    "is secret if it is a map with the headers of an audit device": {
       ...MAP,
       audit: [{ type: "http", options: { headers: { Authorization: "canary" } } }],
     },
-    "an audit device's address in a map": {
+    "is secret if it is a map with an audit device's URL": {
       ...MAP,
       audit: { http: { to: { options: { uri: "https://a.invalid/canary" } } } },
     },
@@ -44,12 +47,12 @@ describe("a server config that holds a credential is a secret for Pulumi", () =>
   for (const [what, config] of Object.entries(held))
     it(what, async () => assert.equal(await isSecret(config), true));
 
-  it("and is shown where it holds none: a preview tells what changes", async () => {
+  it("is not secret if it contains no credential, so that a preview shows what changes", async () => {
     assert.equal(await isSecret(STORAGE + audit("file", 'file_path = "/audit/audit.log"')), false);
     assert.equal(await isSecret(MAP), false);
   });
 
-  it("and where it names the place of one, or a comment speaks of it", async () => {
+  it("is not secret if it only refers to a token through env:// or file://, or mentions one in a comment", async () => {
     const seal = (line: string): string => `${STORAGE}seal "transit" {\n  ${line}\n}\n`;
     for (const line of [
       'token = "env://TRANSIT_TOKEN"',

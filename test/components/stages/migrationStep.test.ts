@@ -5,7 +5,7 @@ import { MigrationStep } from "../../../components/stages/migrationStep";
 import { passedStep } from "../../../components/run/plan";
 import { buildInput } from "../../../components/run/stepInput";
 
-/** What the command plugin does in a preview, too: it makes up the id, and leaves the result open. */
+/** Like the command plugin, the mock returns an id in a preview too, but no result. */
 async function finishedIn(preview: boolean): Promise<{ known: boolean; value: string }> {
   const mocks: pulumi.runtime.Mocks = {
     newResource: ({ name, inputs }) => ({
@@ -25,11 +25,11 @@ async function finishedIn(preview: boolean): Promise<{ known: boolean; value: st
 }
 
 describe("a migration step", () => {
-  it("is not finished in the preview of its first run: nothing may read its evidence yet", async () => {
+  it("has an unknown result in the preview of its first run, so that nothing reads its evidence too early", async () => {
     assert.equal((await finishedIn(true)).known, false);
   });
 
-  it("is finished once its script has given its result", async () => {
+  it("has its script's output as its result in an update", async () => {
     assert.deepEqual(await finishedIn(false), { known: true, value: "{}" });
   });
 });

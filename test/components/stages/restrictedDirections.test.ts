@@ -28,10 +28,10 @@ function withCilium(policy: object, fixture = standaloneFixture(), path = CILIUM
 }
 const formsOf = async (fixture: GateFixture) => policyForms(await fixture.readState());
 
-// The sources are those of Cilium 1.18.4.
-describe("a policy that Cilium does not enforce (F104)", () => {
+// The paths in these comments are in the source of Cilium 1.18.4.
+describe("a user's policy that Cilium does not enforce (F104)", () => {
   for (const [title, policy] of Object.entries({
-    // pkg/policy/repository.go, computePolicyEnforcementAndRules; cilium#35558.
+    // pkg/policy/repository.go, computePolicyEnforcementAndRules; cilium/cilium#35558.
     "has no rule": { spec: INERT },
     "has no rule in its specs": { specs: [INERT] },
     // operator/pkg/networkpolicy/cell.go.
@@ -53,7 +53,7 @@ describe("a policy that Cilium does not enforce (F104)", () => {
       },
     },
   }))
-    it(`gets no policy beside it if it ${title}`, async () => {
+    it(`does not make the program create a policy for Raft if it ${title}`, async () => {
       for (const path of [CILIUM, CLUSTER_WIDE])
         assert.deepEqual(restrictedDirections(await withCilium(policy, undefined, path).readState()), {
           kubernetes: [],
@@ -61,7 +61,7 @@ describe("a policy that Cilium does not enforce (F104)", () => {
         });
     });
 
-  it("does not hide that the policy of an earlier release locks the clients out", async () => {
+  it("does not keep the gate from failing if the Raft policy of an earlier release locks the clients out", async () => {
     const fixture = withCilium({ spec: INERT });
     fixture.kube.put(`${CILIUM}/openbao-raft`, EARLIER);
     assert.equal((await gateRow(fixture, "raft-policy-alone")).outcome, "FAIL");
@@ -70,8 +70,8 @@ describe("a policy that Cilium does not enforce (F104)", () => {
   });
 });
 
-describe("the form of the policies openbao-raft", () => {
-  it("lacks Cilium's switch only if the API server drops it, as with the CRD of Cilium 1.15.19", async () => {
+describe("the network policies named openbao-raft", () => {
+  it("omit enableDefaultDeny only if the API server drops that field, as with the CRD of Cilium 1.15.19", async () => {
     const [current, old, forbidden] = [0, 1, 2].map(() => withCilium({ spec: ISOLATING }));
     old!.kube.answer("create", CILIUM, () => EARLIER);
     forbidden!.kube.fail("create", CILIUM, 403);
@@ -80,7 +80,7 @@ describe("the form of the policies openbao-raft", () => {
     assert.deepEqual((await formsOf(forbidden!)).cilium, {});
   });
 
-  it("updates the policy of an earlier release only before the cutover", async () => {
+  it("are updated from the form of an earlier release only before the cutover", async () => {
     for (const [fixture, form] of [
       [standaloneFixture(), {}],
       [raftFixtureAfter("replicas"), { oldCilium: true }],
@@ -90,7 +90,7 @@ describe("the form of the policies openbao-raft", () => {
     }
   });
 
-  it("selects no other pod of the release unless the user's policies do", async () => {
+  it("select only the server pods, and no other pod of the release, if the user's policies isolate only those", async () => {
     const fixture = standaloneFixture();
     assert.deepEqual((await formsOf(fixture)).kubernetes, {});
     fixture.patch(`${POLICIES}/default-deny`, {
@@ -107,7 +107,7 @@ describe("the form of the policies openbao-raft", () => {
   });
 
   // See istio.io, "Ambient and Kubernetes NetworkPolicy".
-  it("opens port 15008 in Istio's ambient mode, unless the pods opt out", async () => {
+  it("also open port 15008 in Istio's ambient mode, unless the pods opt out", async () => {
     const mode = (value: string) => ({ metadata: { labels: { "istio.io/dataplane-mode": value } } });
     const fixture = standaloneFixture().patch(NS, mode("ambient"));
     const ports = async () =>

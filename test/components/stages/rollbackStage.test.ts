@@ -7,7 +7,7 @@ import { stageName } from "../../../components/run/rollbackState";
 import { stepsForConfig } from "../../../components/run/plan";
 import { configOf } from "../../support/fixtures/gateFixture";
 
-describe("the stages of the way back and of cleanup", () => {
+describe("the stages rollback and cleanup", () => {
   const made: { type: string; name: string; inputs: Record<string, unknown> }[] = [];
 
   before(async () => {
@@ -22,13 +22,15 @@ describe("the stages of the way back and of cleanup", () => {
   beforeEach(() => (made.length = 0));
 
   const commands = () => made.filter(({ type }) => type === "command:local:Command");
-  /** Registration goes on behind the constructor: bounded, until so many Commands are there. */
+  /**
+   * Resources are registered after the constructor returns, so this waits up to 10 s for `count` Commands.
+   */
   const settle = async (count: number): Promise<void> => {
     const end = Date.now() + 10_000;
     while (commands().length < count && Date.now() < end) await new Promise((next) => setImmediate(next));
   };
 
-  it("a rollback makes its steps in the plan's order, and no object of the cluster", async () => {
+  it("create the rollback's steps in the plan's order, and no Kubernetes resource", async () => {
     const config = configOf({ rollback: true, git: { checkout: "x", helmRelease: "y" } });
     new RollbackStage("rollback", { config });
     const plan = stepsForConfig(config).filter((step) => step.stage === "rollback");
@@ -42,7 +44,8 @@ describe("the stages of the way back and of cleanup", () => {
       [],
     );
     for (const { inputs } of commands()) {
-      // Removing the resource must never act; a changed input runs the step again, which finds itself done.
+      // Deleting the resource must never run anything. A changed input repeats the step, which finds its work
+      // done.
       assert.deepEqual(
         [inputs["delete"], inputs["update"], inputs["triggers"]],
         [undefined, undefined, undefined],
@@ -50,7 +53,7 @@ describe("the stages of the way back and of cleanup", () => {
     }
   });
 
-  it("an update gives its final outputs only after the last step of a rollback, so that they follow the early ones", async () => {
+  it("export the final outputs only after the last step of a rollback", async () => {
     const config = configOf({ rollback: true });
     const outputs = exportAfter(new RollbackStage("rollback", { config }).finished, "final");
     const stepsBefore = await new Promise((resolve) =>
@@ -59,10 +62,10 @@ describe("the stages of the way back and of cleanup", () => {
     assert.equal(stepsBefore, stepsForConfig(config).filter((step) => step.stage === "rollback").length);
   });
 
-  it("the final outputs of a rollback do not become secret, which would violate the saved plan", async () =>
+  it("do not make a rollback's final outputs secret, which would violate the saved plan", async () =>
     assert.equal(await pulumi.isSecret(pulumi.output(exportAfter(pulumi.secret("result"), "final"))), false));
 
-  it("a rollback after a new try runs each step again, though an earlier one is in Pulumi's state (hazard F67)", async () => {
+  it("run each rollback step again after a new migration attempt, although an earlier rollback is in Pulumi's state (F67)", async () => {
     const inputs: unknown[] = [];
     const count = stepsForConfig(configOf({ rollback: true })).filter(
       (step) => step.stage === "rollback",
@@ -76,7 +79,7 @@ describe("the stages of the way back and of cleanup", () => {
     assert.equal(new Set(inputs).size, 2 * count);
   });
 
-  it("the stages of a new try have new names: a rollback that failed after its end has left the old ones as done (hazard F67)", () => {
+  it("make each new migration attempt use new stage names, because Pulumi may still have the old ones as done (F67)", () => {
     const entry = (step: string, kind: "act" | "done") => ({
       time: "",
       holder: "me",
@@ -91,7 +94,7 @@ describe("the stages of the way back and of cleanup", () => {
     assert.equal(stageName("cutover", [...once, ...once]), "cutover-try-3");
   });
 
-  it("a rollback stops the server before any file is moved", () => {
+  it("stop the server in a rollback before any file is moved, and compare before they resume", () => {
     const plan = stepsForConfig(configOf({ rollback: true })).filter((step) => step.stage === "rollback");
     const ids = plan.map((step) => step.id);
     assert.ok(ids.indexOf("rollback-stop") < ids.indexOf("rollback-swap"));
@@ -99,7 +102,7 @@ describe("the stages of the way back and of cleanup", () => {
     assert.ok(ids.indexOf("rollback-compare") < ids.indexOf("rollback-resume"));
   });
 
-  it("cleanup hands the volume's name to its step, which others do not get", async () => {
+  it("pass the volume's name to the only step of stage cleanup", async () => {
     const git = { checkout: "x", helmRelease: "y" };
     new CleanupStage("cleanup", {
       config: configOf({ stage: "land", git, cleanup: { fileData: "data-openbao-0" } }),

@@ -6,7 +6,7 @@ import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture"
 
 const MOCKS = { newResource: () => ({ id: "", state: {} }), call: () => ({}) };
 
-describe("sharing the settings", () => {
+describe("storing the settings in the cluster for other operators", () => {
   for (const isPreview of [true, false])
     it(isPreview ? "writes nothing in a preview" : "writes them in an update", async () => {
       await pulumi.runtime.setMocks(MOCKS, "project", "stack", isPreview);

@@ -12,7 +12,7 @@ import {
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
 
-describe("a stage that Pulumi's state has as passed", () => {
+describe("a stage that Pulumi's state records as passed", () => {
   const errors: string[] = [];
   beforeEach(() => {
     errors.length = 0;
@@ -32,28 +32,28 @@ describe("a stage that Pulumi's state has as passed", () => {
     return readEvidence({ ...gate, kube: fixture.kube }, config.stage);
   }
 
-  it("fails the run where the cluster has no journal and nothing was moved (F5)", async () => {
+  it("fails the run if the cluster has no journal and was not migrated (F5)", async () => {
     assert.equal(await evidenceIn(standaloneFixture(), "network"), undefined);
     assert.equal(errors.length, 1);
     assert.match(errors[0]!, /^Stage network is NOT done.*\[F5\]\n.*\n {2}pulumi destroy --stack \w+$/);
   });
 
-  it("fails the run where the cluster's journal ends at an earlier stage (F5)", async () => {
+  it("fails the run if the cluster's journal ends at an earlier stage (F5)", async () => {
     await evidenceIn(standaloneFixture(), "cutover", ["network", "backup"]);
     assert.match(errors.join(), /^Stage cutover is NOT done.*lacks step pause and \d+ more/);
   });
 
-  it("fails the run where Raft serves, but the journal has nothing of the later stage that is asked for", async () => {
+  it("fails the run if the server is on Raft, but the journal lacks the steps of the requested stage verify", async () => {
     await evidenceIn(raftFixture(), "verify");
     assert.match(errors.join(), /lacks step compare-verify/);
   });
 
-  it("passes where the servers show the stage, and the journal was removed since", async () => {
+  it("is accepted without a journal if the servers themselves show that the stage is done", async () => {
     assert.equal(await evidenceIn(raftFixture(), "replicas"), undefined);
     assert.deepEqual(errors, []);
   });
 
-  it("gives what the journal proves", async () => {
+  it("is accepted, with evidence that has the journal's run id, if the journal has all its steps", async () => {
     const evidence = await evidenceIn(standaloneFixture(), "backup", ["network", "backup"]);
     assert.deepEqual(evidence, { format: 1, runId: "run-1", stages: {} });
     assert.deepEqual(errors, []);

@@ -25,7 +25,7 @@ const config = configSchema.parse({
 
 const PLAN = stepsForConfig(config).filter(({ stage }) => (STAGES as readonly string[]).includes(stage));
 
-/** All stages, each after the one before, as index.ts makes them. */
+/** Creates all stages, each depending on the previous one, as index.ts does. */
 function build(isDataOnRaft = false): void {
   const args = { config };
   let previous: pulumi.Resource[] = [];
@@ -52,8 +52,8 @@ const commands = (seen: readonly Recorded[]) => seen.filter(({ type }) => type =
 const nameOf = (record: (typeof PLAN)[number]) => `${record.stage}-${record.id}`;
 
 /**
- * Urns that a resource waits for, through its parents and what those wait for: a child is registered after its parent,
- * and a parent after all that it depends on is made.
+ * Returns the URNs that a resource waits for, including those that its parents wait for. Pulumi registers a
+ * child after its parent, and a parent after all of its dependencies.
  */
 function waitsFor(seen: readonly Recorded[], one: Recorded): Set<string> {
   const byUrn = new Map(seen.map((each) => [each.urn, each]));
@@ -73,7 +73,7 @@ function waitsFor(seen: readonly Recorded[], one: Recorded): Set<string> {
 }
 
 describe("the steps of a migration with key holders", () => {
-  it("learn of the snapshot drill", async () => {
+  it("are told in their input whether a snapshot drill is configured", async () => {
     const environmentOf = async (backup: object): Promise<Record<string, string>> => {
       const held = configSchema.parse({ stage: "verify", unseal: "people", backup });
       const seen = await recordResources(true, () => void new BackupStage("backup", { config: held }));
@@ -91,13 +91,13 @@ describe("the steps of a migration with key holders", () => {
 });
 
 for (const preview of [true, false]) {
-  describe(`the stages, as resources (${preview ? "preview" : "update"})`, () => {
+  describe(`the Pulumi resources of the stages (${preview ? "preview" : "update"})`, () => {
     let seen: Recorded[];
     before(async () => {
       seen = await recordResources(preview, () => build());
     });
 
-    it("are one Command a step of the plan, and nothing else but the policy and the two values layers", async () => {
+    it("are one Command for each step of the plan, plus only the network policy and two HelmRelease patches", async () => {
       assert.deepEqual(
         commands(seen)
           .map(({ name }) => name)
@@ -114,7 +114,7 @@ for (const preview of [true, false]) {
       ]);
     });
 
-    it("let each Command wait for every Command before it: the plan's order is the only one (F52)", async () => {
+    it("make each Command wait for every earlier Command, so that the steps can only run in the plan's order (F52)", async () => {
       const urns = new Map(commands(seen).map(({ name, urn }) => [name, urn]));
       for (const [at, record] of PLAN.entries()) {
         const waits = waitsFor(
@@ -128,7 +128,7 @@ for (const preview of [true, false]) {
       }
     });
 
-    it("flip and apply-replicas wait for the values layers, and these for what comes before", async () => {
+    it("put each HelmRelease patch after the step that precedes it, and before step flip or apply-replicas", async () => {
       for (const [layer, before, after] of [
         ["cutover-release", "cutover-stop", "cutover-flip"],
         ["replicas-count", "replicas-follower-2", "replicas-apply-replicas"],
@@ -140,14 +140,14 @@ for (const preview of [true, false]) {
       }
     });
 
-    it("let the network probe wait for the policy", async () => {
+    it("make the network probe wait for the network policy", async () => {
       const at = (name: string) => seen.find((one) => one.name === name && !one.type.startsWith("openbao-"))!;
       assert.equal(waitsFor(seen, at("network-network-probe")).has(at("network-policy").urn), true);
     });
 
     it("give each Command exactly the inputs of a one-time step: no triggers, no update, no delete", async () => {
       for (const { name, inputs, ignoreChanges } of commands(seen)) {
-        // Where a step's file lies is no reason to run it again.
+        // A change in the path of a step's file must not run the step again.
         assert.deepEqual(ignoreChanges.slice(0, 2), ["create", "interpreter"], name);
         assert.deepEqual(
           Object.keys(inputs).sort(),
@@ -162,12 +162,12 @@ for (const preview of [true, false]) {
           STEP_STACK,
           STEP_INPUT,
         ]);
-        // A changed program shows in the preview (hazard F66).
+        // A changed program shows in the preview (F66).
         assert.equal(environment["OPENBAO_MIGRATION_SCRIPT_SHA256"], programDigest());
       }
     });
 
-    it("run the step's own script with the step's own name; only the steps that read the checkout are told of it", async () => {
+    it("run each step's own script with its own id, and pass the config key git only to the steps that read the checkout", async () => {
       for (const record of PLAN) {
         const { inputs } = commands(seen).find(({ name }) => name === nameOf(record))!;
         assert.equal(inputs["create"], record.script);
@@ -178,7 +178,7 @@ for (const preview of [true, false]) {
       }
     });
 
-    it("keep the output of every step that touches a key out of log and state", async () => {
+    it("mark the output of every step that handles a key as secret, and do not log its standard output", async () => {
       assert.ok(PLAN.filter(({ touchesKey }) => touchesKey).length >= 8);
       for (const record of PLAN) {
         const { inputs, secretOutputs } = commands(seen).find(({ name }) => name === nameOf(record))!;
@@ -187,19 +187,19 @@ for (const preview of [true, false]) {
       }
     });
 
-    it("keep the HelmRelease that the API server answers with out of state: values not ours may hold a credential", async () => {
+    it("mark the HelmRelease that the API server returns as secret, because the user's values may contain a credential", async () => {
       const patches = seen.filter(({ type }) => /HelmRelease/.test(type));
       assert.ok(patches.length > 0);
       for (const { name, secretOutputs } of patches)
         assert.deepEqual(secretOutputs, ["metadata", "spec", "status"], name);
     });
 
-    it("outlive the stack where removal would go back to old data, cost the quorum or cut the nodes off (a rollback drops all)", async () => {
+    it("retain the network policy and the two HelmRelease patches on deletion, because the Raft cluster depends on them", async () => {
       const kept = seen.filter(({ retainOnDelete }) => retainOnDelete).map(({ name }) => name);
       assert.deepEqual(kept.sort(), ["cutover-release", "network-policy", "replicas-count"]);
     });
 
-    it("hang below their stage, and no resource is an orphan", async () => {
+    it("each have their stage or their own component as their parent", async () => {
       const urns = new Map(seen.map(({ urn, name }) => [urn, name]));
       for (const { name, parent, type } of seen) {
         if (/:(Network|Backup|Cutover|Replicas|Verify|Land)Stage$/.test(type)) continue;
@@ -211,7 +211,7 @@ for (const preview of [true, false]) {
   });
 }
 
-describe("the order within a stage (F52)", () => {
+describe("the resources within a stage (F52)", () => {
   async function assertChain(make: () => unknown, first: string): Promise<void> {
     const seen = await recordResources(true, () => void make());
     const chain = seen.filter(({ type }) => type === COMMAND || type.startsWith("kubernetes:"));
@@ -222,19 +222,19 @@ describe("the order within a stage (F52)", () => {
     assert.deepEqual(chain.map(waited), [...chain.keys()]);
   }
 
-  it("is one chain in a rollback", () =>
+  it("depend on each other in a single chain in a rollback", () =>
     assertChain(
       () => new RollbackStage("rollback", { config: { ...config, rollback: true } }),
       "rollback-rollback-begin",
     ));
 
-  it("is one chain in stage harden", () =>
+  it("depend on each other in a single chain in stage harden", () =>
     assertChain(
       () => new HardenStage("harden", { config: { ...config, harden: { rootToken: "revoke" } as never } }),
       "harden-inventory-harden",
     ));
 
-  it("is one chain in stage replicas if there is no follower", () =>
+  it("depend on each other in a single chain in stage replicas without followers", () =>
     assertChain(
       () => new ReplicasStage("replicas", { config: { ...config, replicas: 1 } }),
       "replicas-service-values",
@@ -252,20 +252,20 @@ describe("a stage whose steps differ from the plan", () => {
   const declare = (ids: readonly LineId[], error: RegExp) =>
     recordResources(true, () => assert.throws(() => new Land(ids), error));
 
-  it("is an error if it leaves out a step, even one that this config does not need", () =>
+  it("throws an error if it leaves out a step, even one that this config does not need", () =>
     declare(["land-git"], /continues with land-git, but run\/plan.ts with git-keys-land/));
 
-  it("is an error if it ends early", () =>
+  it("throws an error if it ends before the plan's last step", () =>
     declare(["git-keys-land", "land-git"], /continues with no step, but run\/plan.ts with resume/));
 });
 
-describe("the values layer of the cutover", () => {
+describe("the HelmRelease patch of the cutover", () => {
   const layer = async (isDataOnRaft: boolean) =>
     (await recordResources(true, () => build(isDataOnRaft))).find(
       ({ name, type }) => name === "cutover-release" && type.startsWith("kubernetes:"),
     )!;
 
-  it("is not written again once the release is on Raft: what Git says counts from then on", async () => {
+  it("is no longer updated once the data is on Raft, because from then on the values in Git count", async () => {
     assert.deepEqual((await layer(true)).ignoreChanges, ["spec", "metadata"]);
     assert.deepEqual((await layer(false)).ignoreChanges, []);
   });

@@ -9,7 +9,7 @@ const rules = alertRules({ namespace: "vault", release: "bao", replicas: 5 }).gr
 const expr = (alert: string): string => rules.find((one) => one.alert === alert)!.expr;
 
 describe("the PrometheusRule of stage verify", () => {
-  it("watches data and audit volumes of every node (I34, F34, F35)", () => {
+  it("alerts if the data or audit volume of any node is nearly full (I34, F34, F35)", () => {
     const claims = '{namespace="vault",persistentvolumeclaim=~"(data|audit)-bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoVolumeNearlyFull"),
@@ -17,14 +17,14 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("takes the greatest gauge of a pod for sealed: an unsealed 2.4.0 still shows its old 0", () => {
+  it("uses the maximum of a pod's unsealed gauges, because an unsealed OpenBao 2.4.0 still exports its old 0", () => {
     assert.equal(
       expr("OpenBaoSealed"),
       'max by (namespace, pod) (vault_core_unsealed{namespace="vault",pod=~"bao-[0-9]+"}) == 0',
     );
   });
 
-  it("misses a leader that was there: the chart has only the active server scraped, and none is no 0", () => {
+  it("detects a missing leader by comparing with the last day, because the chart has only the active server scraped", () => {
     const active = 'vault_core_active{namespace="vault",pod=~"bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoNoLeader"),
@@ -32,7 +32,7 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("takes the voters from the leader only, and counts the replicas of the config", () => {
+  it("compares the leader's count of Raft peers with the configured replicas", () => {
     const pods = '{namespace="vault",pod=~"bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoVoterLost"),
@@ -40,7 +40,7 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("has one alert each for sealed, leaderless, lost voter and blind, all in the namespace", () => {
+  it("has the seven expected alerts, each limited to the namespace and with a duration, a summary and a description", () => {
     assert.deepEqual(
       rules.map(({ alert }) => alert),
       [
@@ -69,7 +69,7 @@ describe("gate check alert-rules", () => {
     return alertChecks[0]!.judge(await fixture.readState(config), config).verdict;
   };
 
-  it("passes where the kind is served, and is silent when alerts are off", async () => {
+  it("passes if the cluster has the kind PrometheusRule, fails if not, and does not apply if alerts are off", async () => {
     assert.equal(await judge(true, true), "pass");
     assert.equal(await judge(true, false), "fail");
     assert.equal(await judge(false, false), "not-applicable");

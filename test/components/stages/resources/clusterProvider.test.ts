@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { clusterProvider } from "../../../../components/stages/resources/clusterProvider";
 import { recordResources } from "../../../support/recordResources";
 
-describe("the Kubernetes provider (no key in temporary files)", () => {
+describe("the Kubernetes provider", () => {
   const kubeconfig = process.env["KUBECONFIG"];
   before(() => (process.env["KUBECONFIG"] = "/srv/kubeconfig"));
   after(() => {
@@ -10,12 +10,12 @@ describe("the Kubernetes provider (no key in temporary files)", () => {
     else process.env["KUBECONFIG"] = kubeconfig;
   });
 
-  it("is given no kubeconfig, which its plugin would copy into the temporary folder with the client's key", async () => {
+  it("is given no kubeconfig, because its plugin would copy that, with the client's key, into the temporary folder", async () => {
     const [provider] = await recordResources(false, () => void clusterProvider({ delivery: "flux" }));
     assert.equal(provider?.inputs["kubeconfig"], "");
   });
 
-  it("goes to the context of the config, and changes ConfigMaps in place under Helm", async () => {
+  it("uses the configured context, and updates ConfigMaps in place with delivery helm", async () => {
     const make = () => void clusterProvider({ delivery: "helm", context: "prod" });
     const [provider] = await recordResources(false, make);
     assert.equal(provider?.inputs["context"], "prod");

@@ -4,8 +4,8 @@ import { recordResources, clusterObjects } from "../../../support/recordResource
 
 const where = { namespace: "vault", release: "bao" };
 
-describe("resources in other projects' kinds", () => {
-  it("outlives the stack as a PrometheusRule, too: whoever goes back has no right to delete it (F59, F68)", async () => {
+describe("the component OpenBaoAlerts", () => {
+  it("retains its PrometheusRule when it leaves the stack, because a rollback has no permission to delete it (F59, F68)", async () => {
     const args = { ...where, replicas: 3, labels: {} };
     const seen = await recordResources(false, () => new OpenBaoAlerts("x", args));
     assert.deepEqual(
@@ -14,7 +14,7 @@ describe("resources in other projects' kinds", () => {
     );
   });
 
-  it("is one PrometheusRule with the configured labels", async () => {
+  it("creates one PrometheusRule with the configured labels", async () => {
     const args = { ...where, replicas: 3, labels: { release: "kube-prometheus" } };
     const [rule, ...more] = await clusterObjects(() => new OpenBaoAlerts("x", args));
     assert.deepEqual(more, []);

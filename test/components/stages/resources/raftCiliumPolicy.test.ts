@@ -27,11 +27,11 @@ async function opened(fixture: GateFixture) {
 const where = { namespace: "vault", release: "bao" };
 
 describe("the CiliumNetworkPolicy of stage network", () => {
-  it("lets openbao reach openbao on 8200 and 8201, both ways (H4)", () => {
+  it("lets the OpenBao pods reach each other on ports 8200 and 8201, in both directions (H4)", () => {
     const peer = {
       matchLabels: { "app.kubernetes.io/name": "openbao", "app.kubernetes.io/instance": "bao" },
     };
-    // It has the server's labels, and its way to S3 must stay open.
+    // The snapshot agent has the server's labels, and its traffic to S3 must stay allowed.
     const notTheAgent = {
       matchExpressions: [{ key: "component", operator: "NotIn", values: ["snapshot-agent"] }],
     };
@@ -51,7 +51,7 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     });
   });
 
-  it("has no section for a direction that is free: in Cilium 1.15, one rule would make it default-deny (F46)", () => {
+  it("has no section for an unrestricted direction, because in Cilium 1.15 one rule would make it default-deny (F46)", () => {
     assert.deepEqual(Object.keys(ciliumPolicySpec("bao", ["Ingress"], { oldCilium: true })), [
       "endpointSelector",
       "ingress",
@@ -62,7 +62,7 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     ]);
   });
 
-  it("opens what Cilium policies restrict, beside the NetworkPolicies", async () => {
+  it("covers the directions that Cilium policies restrict, independently of the NetworkPolicies", async () => {
     const fixture = withPolicy({ endpointSelector: server, ingress: client });
     assert.deepEqual(restrictedDirections(await fixture.readState()), {
       kubernetes: ["Ingress", "Egress"],
@@ -70,13 +70,13 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     });
   });
 
-  it("opens what a clusterwide policy restricts", async () => {
+  it("covers the direction that a clusterwide policy restricts", async () => {
     const fixture = withPolicy({ endpointSelector: {}, egressDeny: [{}] }, `${WIDE}/deny`);
     fixture.kube.serve(CNP);
     assert.deepEqual(await opened(fixture), ["Egress"]);
   });
 
-  it("opens what empty deny rules restrict: they switch default-deny on, and deny nobody (F44)", async () => {
+  it("covers the directions with empty deny rules, which turn on default-deny without denying anybody (F44)", async () => {
     const fixture = withPolicy({ endpointSelector: {}, ingressDeny: [{}], egressDeny: [{}] });
     assert.deepEqual(await opened(fixture), ["Ingress", "Egress"]);
     fixture.kube.put(`${CNP}/openbao-raft`, { spec: ciliumPolicySpec("openbao", ["Ingress", "Egress"]) });
@@ -86,19 +86,19 @@ describe("the CiliumNetworkPolicy of stage network", () => {
   for (const [title, spec] of [
     ["an empty list of rules", { endpointSelector: server, ingress: [], egress: [] }],
     ["enableDefaultDeny: false", deny({ ingress: false }, { ingress: client })],
-    ["other pods", { endpointSelector: { matchLabels: { app: "other" } }, ingress: client }],
+    ["a selector for other pods", { endpointSelector: { matchLabels: { app: "other" } }, ingress: client }],
   ] as const) {
-    it(`closes nothing for a policy with ${title}, which isolates no server pod (F46)`, async () => {
+    it(`is not needed for a policy with ${title}, which isolates no server pod (F46)`, async () => {
       assert.deepEqual(await opened(withPolicy(spec)), []);
     });
   }
 
   // See Cilium 1.18.4, pkg/policy/repository.go, computePolicyEnforcementAndRules.
-  it("leaves a direction alone that has enableDefaultDeny but no rule", async () => {
+  it("does not cover a direction that has enableDefaultDeny but no rule", async () => {
     assert.deepEqual(await opened(withPolicy(deny({ egress: true }, { ingress: client }))), ["Ingress"]);
   });
 
-  it("is read back by the gate as open", async () => {
+  it("makes the gate see Raft's ports as open once it exists", async () => {
     const fixture = withPolicy({ endpointSelector: server, ingress: client, egress: [{}] });
     assert.equal(openRaftPorts(await fixture.readState()).closed.filter(ofCilium).length > 0, true);
     fixture.kube.put(`${CNP}/openbao-raft`, { spec: ciliumPolicySpec("openbao", ["Ingress", "Egress"]) });
@@ -106,10 +106,10 @@ describe("the CiliumNetworkPolicy of stage network", () => {
   });
 
   for (const [title, rule] of [
-    ["the empty rule, by which Cilium denies by default,", {}],
-    ["a rule for ICMP alone", { icmps: [{ fields: [{ type: "EchoRequest" }] }] }],
+    ["an empty rule", {}],
+    ["a rule for ICMP only", { icmps: [{ fields: [{ type: "EchoRequest" }] }] }],
   ] as const) {
-    it(`is missed by the gate beside ${title}: it lets nobody in on TCP (F46)`, async () => {
+    it(`is reported as needed by the gate if a policy has only ${title}, which allows no TCP traffic (F46)`, async () => {
       const fixture = withPolicy({ endpointSelector: server, ingress: [rule], egress: [rule] });
       assert.deepEqual(openRaftPorts(await fixture.readState()).closed.filter(ofCilium), [
         "ingress 8200 (CiliumNetworkPolicy)",
@@ -120,12 +120,12 @@ describe("the CiliumNetworkPolicy of stage network", () => {
     });
   }
 
-  it("does not count itself: removing the user's policies frees both directions again", async () => {
+  it("does not count as a restriction itself once the user's policies are removed", async () => {
     const spec = ciliumPolicySpec("openbao", ["Ingress", "Egress"]);
     assert.deepEqual(await opened(withPolicy(spec, `${CNP}/openbao-raft`)), []);
   });
 
-  it("is not made where Cilium is not there", async () => {
+  it("is not needed in a cluster without Cilium", async () => {
     assert.deepEqual(await opened(standaloneFixture()), []);
   });
 });
@@ -138,8 +138,8 @@ function ofCilium(closed: string): boolean {
   return closed.includes("Cilium");
 }
 
-describe("resources in other projects' kinds", () => {
-  it("is one CiliumNetworkPolicy in the server's namespace", async () => {
+describe("the component RaftCiliumPolicy", () => {
+  it("creates one CiliumNetworkPolicy in the server's namespace", async () => {
     const [policy, ...more] = await clusterObjects(
       () => new RaftCiliumPolicy("x", { ...where, directions: ["Ingress"] }),
     );
@@ -151,7 +151,7 @@ describe("resources in other projects' kinds", () => {
     );
   });
 
-  it("has Cilium's switch only on request, so that an existing program still works with Cilium 1.15", async () => {
+  it("sets enableDefaultDeny only on request, so that an existing program still works with Cilium 1.15", async () => {
     for (const onlyAllows of [undefined, true]) {
       const [policy] = await clusterObjects(
         () => new RaftCiliumPolicy("x", { ...where, onlyAllows, directions: ["Ingress"] }),
@@ -160,7 +160,7 @@ describe("resources in other projects' kinds", () => {
     }
   });
 
-  it("has Cilium's switch in stage network", async () => {
+  it("is used by stage network with enableDefaultDeny set to false", async () => {
     const restricted = { kubernetes: [], cilium: ["Ingress" as const] };
     const objects = await clusterObjects(
       () => new NetworkStage("x", { config: configOf({}), restrictedDirections: restricted }),
@@ -171,7 +171,7 @@ describe("resources in other projects' kinds", () => {
     );
   });
 
-  it("outlives the stack, as the NetworkPolicy does: running Raft nodes need the ports (H4)", async () => {
+  it("retains its policy when it leaves the stack, as RaftNetworkPolicy does, because Raft needs the ports (H4)", async () => {
     for (const Policy of [RaftCiliumPolicy, RaftNetworkPolicy]) {
       const seen = await recordResources(false, () => new Policy("x", { ...where, directions: ["Egress"] }));
       assert.deepEqual(
@@ -181,7 +181,7 @@ describe("resources in other projects' kinds", () => {
     }
   });
 
-  it("is none where Cilium restricts nothing, so that no CRD is needed", async () => {
+  it("creates nothing if Cilium restricts no direction, so that no CRD is needed", async () => {
     assert.deepEqual(await clusterObjects(() => new RaftCiliumPolicy("x", { ...where, directions: [] })), []);
   });
 });
