@@ -21,7 +21,7 @@ async function blocking(fixture: GateFixture): Promise<string[]> {
 }
 
 describe("delivery external", () => {
-  it("lets a healthy source pass, and one whose tool has applied the values for Raft already", async () => {
+  it("passes the gate with a healthy server, also after the user's tool has applied the Raft values", async () => {
     const fixture = externalSource();
     assert.deepEqual(await blocking(fixture), []);
     const raft =
@@ -35,7 +35,7 @@ describe("delivery external", () => {
     assert.deepEqual(await blocking(fixture), []);
   });
 
-  it("takes no checkout, and no migration method that starts on an empty store", () => {
+  it("refuses the config key git, and a migration method that starts with an empty store", () => {
     const found = (values: object) => {
       const result = parseConfig({ stage: "land", ...EXTERNAL, ...values });
       return result.ok ? [] : result.findings.map(({ key }) => key);
@@ -45,7 +45,7 @@ describe("delivery external", () => {
     assert.deepEqual(found({ carry: "reseed", reseed: { discard: ["a/"] } }), ["openbao-migration:carry"]);
   });
 
-  it("names the tool that applies the chart", async () => {
+  it("detects which tool applies the chart: Terraform, kubectl, k3s or Argo CD", async () => {
     const fixture = externalSource();
     const name = { namespace: "openbao", release: "openbao" };
     const set = (metadata: object) => ({ metadata: { name: "openbao", namespace: "openbao", ...metadata } });
@@ -69,7 +69,7 @@ describe("delivery external", () => {
     assert.ok(fixture.kube.peek(STATEFUL_SET) !== undefined);
   });
 
-  it("looks in Helm's record for OpenBao's chart, which may be a dependency of the user's", () => {
+  it("finds OpenBao's chart in Helm's release manifest, also as a dependency of the user's chart", () => {
     const part = (folder: string, kind: string, name: string): string =>
       `---\n# Source: platform/${folder}templates/a.yaml\nkind: ${kind}\nmetadata:\n  name: ${name}\n`;
     const set = part("charts/bao/", "StatefulSet", "openbao");
@@ -79,7 +79,7 @@ describe("delivery external", () => {
     assert.doesNotMatch(manifestParts(others + set, "bao").own, /ConfigMap|openbao-db/);
   });
 
-  it("shows the values before the stop, and waits for no values between the carry and the start", async () => {
+  it("asks for the Raft values before the stop, and for the replica count before the first follower", async () => {
     const config = configSchema.parse({ stage: "replicas", ...EXTERNAL });
     const steps = stepsForConfig(config).map(({ id }) => id);
     assert.ok(steps.indexOf("ask-raft-values") < steps.indexOf("stop"));
@@ -88,7 +88,7 @@ describe("delivery external", () => {
       new CutoverStage("cutover", { config, raftConfig: "hcl", isDataOnRaft: false });
       new ReplicasStage("replicas", { config });
     });
-    // Pulumi names what a component has made in place of the component.
+    // Pulumi records a dependency on a component as dependencies on the component's resources.
     const isComponent = ({ type }: Recorded) => type.startsWith("openbao-migration:");
     const waits = (name: string, before: string) => {
       const made = seen.find((one) => one.name === before && !isComponent(one))!.urn;
@@ -105,7 +105,7 @@ describe("delivery external", () => {
       assert.ok(waits(name, before), `${name} does not wait for ${before}`);
   });
 
-  it("is rehearsed by somebody who merges what a step asks for, once it has shown it", () => {
+  it("lets the rehearsal detect a step that has asked for values and still waits for them", () => {
     const entry = (kind: "act" | "done", observed = {}) => ({
       ...{ time: "", holder: "", step: "ask-raft-values" },
       ...{ beat: kind, observed },

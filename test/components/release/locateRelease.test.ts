@@ -35,20 +35,20 @@ function elsewhere(chartName = "openbao", label = "openbao-0.29.2"): GateFixture
   return fixture;
 }
 
-/** Helm's record of a chart with these dependencies. */
+/** Stores Helm's release record for a chart with these dependencies. */
 function recorded(fixture: GateFixture, ...dependencies: object[]): GateFixture {
   const made = releaseSecret({ revision: 1, dependencies });
   fixture.kube.put(`${SECRETS}/sh.helm.release.v1.openbao.v1`, made);
   return fixture;
 }
 
-describe("which HelmRelease installs the server (hazard I38)", () => {
-  it("is told by the labels that Flux puts on the StatefulSet", async () => {
+describe("the search for the release that installs the server (I38)", () => {
+  it("finds the HelmRelease by the labels that Flux puts on the StatefulSet", async () => {
     const found = await locateRelease(elsewhere().kube, AT);
     assert.deepEqual(found, { namespace: "flux-system", name: "secrets" });
   });
 
-  it("is known also to a user who may not read it yet, and learns which right is missing (F59)", async () => {
+  it("finds the HelmRelease even if the user may not read it, so that the gate can name the missing permission (F59)", async () => {
     const fixture = elsewhere();
     fixture.kube.fail("get", ELSEWHERE, 403, "Forbidden");
     const { config, report } = await runGate(
@@ -60,7 +60,7 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     assert.match(found ?? "", /namespaces\/flux-system\/helmreleases\/secrets: HTTP 403/);
   });
 
-  it("is the release's own where there are no labels, or its own, so that no step of older stacks runs again", async () => {
+  it("returns nothing if the HelmRelease has the default name and namespace, so that no step of an older stack runs again", async () => {
     const fixture = standaloneFixture();
     assert.equal(await locateRelease(fixture.kube, AT), undefined);
     const labels = {
@@ -72,7 +72,7 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     assert.equal(await locateRelease(elsewhere().kube, { ...AT, delivery: "helm" }), undefined);
   });
 
-  it("is the one that the config names, member by member", async () => {
+  it("prefers the config's HelmRelease name to the labels, and still takes the namespace from the labels", async () => {
     const named = { ...AT, helmRelease: { name: "vault" } };
     assert.deepEqual(await locateRelease(elsewhere().kube, named), {
       namespace: "flux-system",
@@ -88,7 +88,7 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     }
   });
 
-  it("has OpenBao's chart below the alias, or else the name, of the dependency that rendered the server", async () => {
+  it("finds OpenBao's values below the alias, or else the name, of the dependency that rendered the server", async () => {
     const keyFor = async (label: string, ...all: object[]) =>
       (await locateRelease(recorded(elsewhere("platform", label), ...all).kube, AT))?.dependency;
     const [plain, aliased] = [{ name: "openbao" }, { name: "openbao", alias: "vault" }];
@@ -97,7 +97,7 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     assert.equal(await keyFor("openbao-0.29.2", { name: "openbao-wrapper" }), undefined);
   });
 
-  it("is found by what it installs, where its name is not that of the StatefulSet and it is in another namespace", async () => {
+  it("finds a HelmRelease in another namespace by its targetNamespace, and derives the StatefulSet's name from it", async () => {
     const kube = new FakeKube()
       .put(ELSEWHERE.replace(/secrets$/, "openbao"), {
         metadata: { namespace: "flux-system" },
@@ -110,7 +110,7 @@ describe("which HelmRelease installs the server (hazard I38)", () => {
     assert.deepEqual(await renderedName(kube, AT), AT);
   });
 
-  it("is the one that the gate judges, and that the steps get", async () => {
+  it("puts its result into the config that the gate checks and the steps receive", async () => {
     const config = configOf({ stage: "network" });
     const { report, config: used } = await runGate({ ok: true, config }, elsewhere().access);
     assert.deepEqual(used.helmRelease, { namespace: "flux-system", name: "secrets" });

@@ -43,7 +43,7 @@ const specOf = ({ kube }: ArgocdFixture) => at(kube.peek(APPLICATION), "spec");
 const isAutomated = (fixture: ArgocdFixture) => hasAutoSync(fixture.kube.peek(APPLICATION));
 const conditionsOf = ({ kube }: ArgocdFixture) =>
   listAt(kube.peek(APPLICATION), "status", "conditions").map((one) => textAt(one, "type"));
-/** The Application's operation has ended, or an earlier release of this program has set none. */
+/** A patch that removes the blocking operation, as if it had ended or an earlier release had never set it. */
 const NO_BLOCK = { operation: null, status: { operationState: null, conditions: null } };
 
 function assertProtected(fixture: ArgocdFixture): void {
@@ -140,13 +140,13 @@ describe("delivery argocd: applying values", () => {
     assert.equal(await isApplied(await fixture.applied()), true);
   });
 
-  it("does not believe a success that has applied nothing (F54)", async () => {
+  it("fails if Argo CD reports success, but has applied nothing (F54)", async () => {
     const fixture = await pausedWithRaftLayer();
     fixture.argo.outcome = { phase: "Succeeded", message: "successfully synced (no more tasks)" };
     await refuses(fixture.applied(), "F54", /has not applied StatefulSet openbao/);
   });
 
-  it("discards a sync that was written into the blocking operation", async () => {
+  it("discards a user's sync request that was merged into the operation with which this program blocks syncs", async () => {
     const fixture = await pausedWithRaftLayer();
     await fixture.kube.mergePatch(APPLICATION, {
       operation: { initiatedBy: { username: "ann" }, sync: { prune: true } },
@@ -217,7 +217,7 @@ describe("delivery argocd: somebody else's sync during the pause (F53)", () => {
     }
   });
 
-  it("keeps stage land from taking the old values for merged ones", async () => {
+  it("makes step resume refuse, so that it does not mistake the old values for the merged ones", async () => {
     const fixture = await (await new ArgocdFixture("resume").withAllNodes()).done("land-git");
     fixture.argo.syncAs("ann");
     await refuses(fixture.run(resume), "F53", /"ann" synced/, /repair/);
@@ -265,7 +265,7 @@ describe("delivery argocd: stage land", () => {
     );
   });
 
-  it("waits for the merge, and then ends, although the StatefulSet stays OutOfSync", async () => {
+  it("waits for the merge, and then finishes, even if the StatefulSet is permanently OutOfSync", async () => {
     const fixture = new ArgocdFixture("resume");
     fixture.argo.hasPermanentDiff = true;
     await (await fixture.withAllNodes()).done("land-git");
@@ -275,7 +275,7 @@ describe("delivery argocd: stage land", () => {
     assertResumed(fixture);
   });
 
-  it("protects and resumes an Application that release 1.0.0 has paused", async () => {
+  it("blocks syncs of an Application that release 1.0.0 has paused, and resumes it after the merge", async () => {
     const fixture = await (await verified()).done("land-git");
     fixture.kube.patch(APPLICATION, { ...NO_BLOCK, spec: { syncPolicy: { automated: null } } });
     await refuses(fixture.run(resume), "F69");
@@ -291,7 +291,7 @@ describe("delivery argocd: stage land", () => {
     await awaitsMerge(fixture.run(resume), /Add the Helm values that stage land prints/);
   });
 
-  it("restores the sync policy after a run that died while it resumed", async () => {
+  it("restores the sync policy after a run that was killed in step resume", async () => {
     const fixture = await (await verified()).merged().done("land-git");
     let dies = true;
     fixture.kube.answer("remove", PAUSE_SECRET, () => (dies ? assert.fail("killed") : undefined));
@@ -317,7 +317,7 @@ describe("delivery argocd: a rollback", () => {
     await fixture.runAs(rollbackResume);
   }
 
-  it("needs no commit, prunes only what Raft had added, and restores the sync policy", async () => {
+  it("needs no commit, prunes only the objects that the Raft values had added, and restores the sync policy", async () => {
     const fixture = await new ArgocdFixture("rollback-values").withAllNodes();
     await rolledBack(fixture);
     const [back, prune] = fixture.argo.syncs;
@@ -341,8 +341,8 @@ describe("delivery argocd: a rollback", () => {
   });
 });
 
-describe("delivery argocd: its Role (F59)", () => {
-  it("grants what the steps use", async () => {
+describe("delivery argocd: the permissions that the gate checks (F59)", () => {
+  it("include every permission that the steps pause, resume and rollback-values use", async () => {
     const used = new Set<string>();
     const arranged = [
       [pause, new ArgocdFixture("pause")],

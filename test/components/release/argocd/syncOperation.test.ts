@@ -28,7 +28,7 @@ const valuesOf = (source: unknown): unknown => JSON.parse(at(source, "helm", "va
 const valuesFor = async (helm: object) =>
   valuesOf(at(await syncFor({ spec: { source: { ...CHART, helm } } }), "source"));
 
-describe("the sync that applies this program's values", () => {
+describe("the Argo CD sync that applies this program's values", () => {
   it("reads helm.values as Helm does, and keeps the nulls that remove a default", async () => {
     assert.deepEqual(
       await valuesFor({ values: "server: {affinity: null, mode: 0640}\nui: {enabled: yes}" }),
@@ -39,7 +39,7 @@ describe("the sync that applies this program's values", () => {
     );
   });
 
-  it("takes valuesObject in place of helm.values, and leaves no valuesObject that would override the result", async () => {
+  it("builds on valuesObject instead of helm.values if both are set, and removes valuesObject, which would override the result", async () => {
     const helm = { values: "a: 1", valuesObject: { b: 2 }, valueFiles: ["prod.yaml"] };
     assert.deepEqual(at(await syncFor({ spec: { source: { ...CHART, helm } } }), "source", "helm"), {
       valueFiles: ["prod.yaml"],
@@ -47,7 +47,7 @@ describe("the sync that applies this program's values", () => {
     });
   });
 
-  it("sets the values in both places if a folder in Git may be a wrapper or a copy of the chart", async () => {
+  it("sets the values both at the top level and below the dependency if a chart in Git may be a wrapper or a copy", async () => {
     assert.deepEqual(valuesOf(at(await syncFor({}), "source")), { openbao: HA, ...HA });
     assert.deepEqual(valuesOf(at(await syncFor({}, { dependency: "bao" }), "source")), { bao: HA });
   });
@@ -103,7 +103,7 @@ describe("the search for the server's Application", () => {
   }
   const nameIn = (found: unknown) => at(found, "application", "metadata", "name");
 
-  it("ignores one that deploys a server of the same name to another cluster", async () => {
+  it("ignores an Application that deploys a server of the same name to another cluster", async () => {
     assert.equal(nameIn(await findServerApplication(withSecond({ name: "edge" }), SERVER)), "openbao");
   });
 
@@ -113,7 +113,7 @@ describe("the search for the server's Application", () => {
     assert.equal(nameIn(await findServerApplication(kube, SERVER)), "edge");
   });
 
-  it("does not choose between two that both manage the StatefulSet", async () => {
+  it("reports both Applications as unsupported, instead of choosing, if two manage the StatefulSet", async () => {
     const found = await findServerApplication(withSecond({ name: "in-cluster" }), SERVER);
     assert.match(String(at(found, "unsupported")), /argocd\/openbao and .* argocd\/edge/);
   });

@@ -24,22 +24,23 @@ function patched(status: string, spec: object = {}): ArgocdFixture {
   return fixture;
 }
 
-describe("edits that a sync of Argo CD would undo", () => {
-  it("takes Git's value from the last client-side apply", async () => {
+describe("the search for manual edits that an Argo CD sync would undo", () => {
+  it("takes the value in Git from the last-applied annotation after a client-side apply", async () => {
     const fixture = patched("OutOfSync");
     fixture.kube.patch(UI, lastApplied(uiService()));
     assert.match(await findingOf(fixture), /is NodePort, and would become ClusterIP/);
   });
 
-  it("goes by the field managers after a server-side apply", async () =>
+  it("finds an edit by its field manager after a server-side apply", async () =>
     assert.match(
       await findingOf(patched("OutOfSync")),
       /would become the value in Git.*serviceType: NodePort/s,
     ));
 
-  it("passes an edit that Git has, too", async () => assert.equal(await findingOf(patched("Synced")), ""));
+  it("does not report an edit that Git has too", async () =>
+    assert.equal(await findingOf(patched("Synced")), ""));
 
-  it("finds an ignored difference, unless the sync respects it", async () => {
+  it("reports an edit under ignoreDifferences, unless the sync option RespectIgnoreDifferences is set", async () => {
     assert.match(await findingOf(patched("Synced", { ignoreDifferences })), /spec.type/);
     const syncPolicy = { syncOptions: ["RespectIgnoreDifferences=true"] };
     assert.equal(await findingOf(patched("OutOfSync", { ignoreDifferences, syncPolicy })), "");
@@ -53,7 +54,7 @@ describe("edits that a sync of Argo CD would undo", () => {
     [{ kind: "*", group: "*", managedFieldsManagers: ["kube-controller-manager"] }, false],
     [{ kind: "*", group: "*", managedFieldsManagers: ["kubectl-patch"] }, true],
   ] as const)
-    it(`${isFound ? "distrusts" : "trusts"} Synced for the type with the rule ${JSON.stringify(rule)}`, async () => {
+    it(`${isFound ? "reports" : "does not report"} an edited type of a Synced Service with the ignoreDifferences rule ${JSON.stringify(rule)}`, async () => {
       const fixture = patched("Synced", { ignoreDifferences: [rule] });
       assert.equal((await findingOf(fixture)) !== "", isFound);
       fixture.kube.patch(UI, lastApplied(uiService()));
@@ -67,7 +68,7 @@ describe("edits that a sync of Argo CD would undo", () => {
     [{ jqPathExpressions: ['.spec.template.spec.containers[] | select(.name == "proxy") | .image'] }, false],
     [{ jqPathExpressions: [".spec.volumeClaimTemplates[]?.apiVersion"] }, false],
   ] as const)
-    it(`${isFound ? "distrusts" : "trusts"} Synced for the image with the rule ${JSON.stringify(rule)}`, async () => {
+    it(`${isFound ? "reports" : "does not report"} an edited image of a Synced StatefulSet with the ignoreDifferences rule ${JSON.stringify(rule)}`, async () => {
       const fixture = new ArgocdFixture("pause");
       const ignoreDifferences = [{ group: "apps", kind: "StatefulSet", ...rule }];
       fixture.kube.patch(APPLICATION, { spec: { ignoreDifferences } });
@@ -76,7 +77,7 @@ describe("edits that a sync of Argo CD would undo", () => {
       assert.equal((await findingOf(fixture)) !== "", isFound);
     });
 
-  it("does not take the manifest of somebody's kubectl apply for Git's", async () => {
+  it("does not mistake the last-applied annotation of somebody's kubectl apply for the manifest in Git", async () => {
     const fixture = patched("OutOfSync");
     const annotation = { "f:metadata": { "f:annotations": { [`f:${LAST_APPLIED}`]: {} } } };
     fixture.kube
@@ -85,7 +86,7 @@ describe("edits that a sync of Argo CD would undo", () => {
     assert.match(await findingOf(fixture), /is NodePort, and would become the value in Git/);
   });
 
-  it("finds an added field if the sync replaces the object", async () => {
+  it("reports an added field only if the sync replaces the object (Replace=true)", async () => {
     const fixture = patched("Synced");
     fixture.kube.patch(UI, {
       spec: { loadBalancerIP: "192.0.2.1" },

@@ -19,19 +19,19 @@ import { POD, RELEASE, STATEFUL_SET, StepFixture } from "../../../support/fixtur
 const helm = (): HelmFixture => new HelmFixture("stop");
 const NEWER = { image: `${IMAGE}:2.6.2` };
 
-describe("edits that a Helm upgrade would undo", () => {
+describe("the search for manual edits that a Helm upgrade would undo", () => {
   let helmOnPath: FakeHelm;
   before(() => (helmOnPath = new FakeHelm()));
   beforeEach(() => helmOnPath.answers({ version: "v4.2.0" }));
   after(() => helmOnPath.remove());
 
-  it("names both values, and keeps the node port with the installed chart", async () => {
+  it("names a Service's live and future type, and prints an upgrade that keeps the node port and the chart version", async () => {
     const finding = await findingOf(patchUi(helm()));
     assert.match(finding, /^Service openbao-ui: spec.type is NodePort, and would become ClusterIP\n/);
     assert.match(finding, /serviceNodePort: 30820.*upgrade openbao CHART --version=0.29.2 --reuse-values/s);
   });
 
-  it("prints an upgrade that keeps the followers which Helm's values do not count yet", async () =>
+  it("adds the live replica count to the printed upgrade if Helm's values do not count the followers yet", async () =>
     assert.match(
       await findingOf(patchUi(helm().statefulSet(3))),
       /--reuse-values .* --set=server.ha.replicas=3/,
@@ -40,20 +40,20 @@ describe("edits that a Helm upgrade would undo", () => {
   const env = [{ name: "A", value: "a" }];
   const FOUND: readonly (readonly [title: string, recorded: object, live: object, words: RegExp])[] = [
     [
-      "a raised limit",
+      "a raised memory limit",
       { resources: { limits: { memory: "1Gi" } } },
       { resources: { limits: { memory: "2Gi" } } },
       /limits:\s+memory: 2Gi/,
     ],
     ["a removed probe", { livenessProbe: { periodSeconds: 2 } }, {}, /livenessProbe:\s+enabled: false/],
     [
-      "a slower probe",
+      "a probe with a longer timeout",
       { readinessProbe: { timeoutSeconds: 3 } },
       { readinessProbe: { timeoutSeconds: 9 } },
       /timeoutSeconds: 9/,
     ],
     [
-      "a mirrored image",
+      "an image from a mirror",
       {},
       { image: "mirror.example:5000/bao:2.4.0" },
       /registry: mirror.example:5000\s+repository: bao.*discardEdits/s,
@@ -65,12 +65,17 @@ describe("edits that a Helm upgrade would undo", () => {
       /args\[1\] is a hidden text, and would become absent/,
     ],
     [
-      "a changed variable",
+      "a changed environment variable",
       { env },
       { env: [{ name: "A", value: "hunter2" }] },
       /env\[A\].value is a hidden text/,
     ],
-    ["a removed variable", { env: [...env, { name: "B", value: "hunter2" }] }, { env }, /env\[B\] is absent/],
+    [
+      "a removed environment variable",
+      { env: [...env, { name: "B", value: "hunter2" }] },
+      { env },
+      /env\[B\] is absent/,
+    ],
   ];
   for (const [title, recorded, live, words] of FOUND)
     it(`finds ${title}, and shows no secret`, async () => {
@@ -79,7 +84,7 @@ describe("edits that a Helm upgrade would undo", () => {
       assert.doesNotMatch(finding, /hunter2/);
     });
 
-  it("passes added items and fields, other units, restart markers and the replicas", async () => {
+  it("does not report added items and fields, equal quantities in other units, restart triggers or the replica count", async () => {
     const recorded = serverSet(
       { env: [...env, { name: "A", value: "b" }], resources: { limits: { cpu: "1000m" } } },
       { hostNetwork: false },
@@ -100,7 +105,7 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.deepEqual(fixture.kube.writes, []);
   });
 
-  it("finds an added key of an atomic map only with server-side apply", async () => {
+  it("finds a key that was added to an atomic map only if Helm uses server-side apply", async () => {
     const [recorded, live] = [
       serverSet({}, { nodeSelector: { a: "1" } }),
       serverSet({}, { nodeSelector: { a: "1", b: "2" } }),
@@ -114,7 +119,7 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.equal(await findingOf(editSet(helm(), recorded, live, { applyMethod: "ssa" })), "");
   });
 
-  it("passes the selector that a killed run has left narrowed", async () => {
+  it("does not report a Service selector that a killed run has left limited to the leader", async () => {
     const fixture = recordObject(helm(), uiService({ selector: { a: "1" } }), { applyMethod: "ssa" });
     fixture.kube.put(UI, uiService({ selector: { a: "1", "openbao-active": "true" } }));
     assert.equal(await findingOf(fixture), "");
@@ -129,7 +134,7 @@ describe("edits that a Helm upgrade would undo", () => {
     ["ssa", { serverSideApply: "disabled" }, ""],
     ["csa", { force: true, serverSideApply: "enabled" }, "nodeSelector"],
   ] as const)
-    it(`follows Flux's next upgrade after ${applyMethod} with ${JSON.stringify(upgrade)}`, async () => {
+    it(`predicts which edits Flux's next upgrade loses after apply method ${applyMethod} with spec.upgrade ${JSON.stringify(upgrade)}`, async () => {
       const fixture = editSet(
         new StepFixture("stop"),
         serverSet({ env }, { nodeSelector: { a: "1" } }),
@@ -141,7 +146,7 @@ describe("edits that a Helm upgrade would undo", () => {
       assert.equal(["env", "nodeSelector"].filter((part) => finding.includes(`.${part}`)).join(" "), lost);
     });
 
-  describe("the values that keep an edit", () => {
+  describe("the Helm values that it proposes to keep an edit", () => {
     const httpGet = { path: "/v1/sys/health", port: 8200, scheme: "HTTP" };
     const probed = (recorded: object, live: object): Promise<string> =>
       findingOf(
@@ -160,10 +165,14 @@ describe("edits that a Helm upgrade would undo", () => {
 
     for (const [title, recorded, live] of [
       ["a probe that was patched to HTTP", { scheme: "HTTPS" }, { scheme: "HTTP" }],
-      ["HTTPS on another port than the server's", { port: 8443 }, { scheme: "HTTPS" }],
-      ["a probe's host", { host: "a" }, { host: "b" }],
+      [
+        "a probe that was patched to HTTPS on another port than the server's",
+        { port: 8443 },
+        { scheme: "HTTPS" },
+      ],
+      ["a probe whose host was changed", { host: "a" }, { host: "b" }],
     ] as const)
-      it(`do not exist for ${title}`, async () => {
+      it(`are said not to exist for ${title}`, async () => {
         const finding = await probed(recorded, live);
         assert.match(finding, /No Helm value keeps .*discardEdits/s);
         assert.doesNotMatch(finding, /Add these|keep-edits/);
@@ -179,7 +188,7 @@ describe("edits that a Helm upgrade would undo", () => {
       assert.doesNotMatch(finding, /Add these|keep-edits/);
     });
 
-    it("name the value from which the chart has rendered the log level", async () => {
+    it("set a log level through logLevel or extraEnvironmentVars, whichever the chart has rendered it from", async () => {
       const [info, debug] = ["info", "debug"].map((value) =>
         serverSet({ env: [{ name: "BAO_LOG_LEVEL", value }] }),
       );
@@ -192,7 +201,7 @@ describe("edits that a Helm upgrade would undo", () => {
     });
   });
 
-  describe("a value that may be secret", () => {
+  describe("an edited value that may be secret", () => {
     const variable = (name: string) => (value: string) => serverSet({ env: [{ name, value }] });
     const PLACES: Readonly<Record<string, (value: string) => object>> = {
       ...Object.fromEntries(
@@ -201,7 +210,7 @@ describe("edits that a Helm upgrade would undo", () => {
           variable(name),
         ]),
       ),
-      "a container with a harmless name": (value) =>
+      "a variable of a container whose name looks like a harmless field": (value) =>
         serverSet({}, { initContainers: [{ name: "a.labels", env: [{ name: "A", value }] }] }),
       "the attribute of a CSI volume": (value) =>
         serverSet(
@@ -230,21 +239,21 @@ describe("edits that a Helm upgrade would undo", () => {
       assert.match(await findingOf(fixture), /^(?!.*hunter).*spec.tls.key is a hidden text/s);
     });
 
-    it("is not shown if a webhook quotes it", async () => {
+    it("is not shown if a webhook quotes it in its rejection", async () => {
       const fixture = editSet(helm(), variable("A")("hunter1"), variable("A")("hunter2"));
       fixture.kube.fail("mergePatch", STATEFUL_SET, 422, "hunter1 must not replace hunter2");
       assert.match(await findingOf(fixture), /^(?!.*hunter).*must not replace/s);
     });
   });
 
-  it("finds a deleted object, and passes one that the user may not read", async () => {
+  it("finds a deleted object, and does not report an object that the user may not read", async () => {
     const fixture = recordObject(helm(), uiService());
     assert.match(await findingOf(fixture), /Service openbao-ui was deleted/);
     fixture.kube.fail("get", UI, 403);
     assert.equal(await findingOf(fixture), "");
   });
 
-  it("finds a rule that was added to an Ingress, which it may only list", async () => {
+  it("finds a rule that was added to an Ingress, even if the user may only list Ingresses", async () => {
     const path = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
     const ingress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", metadata: { name: "openbao" } };
     const fixture = recordObject(helm(), { ...ingress, spec: { rules: [{ host: "a" }] } });
@@ -254,7 +263,7 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.match(await findingOf(fixture), /spec.rules\[1\] is {"host":"b"}/);
   });
 
-  it("names the settings of an edited server config, without a credential", async () => {
+  it("names the changed settings of an edited server config, without showing a credential", async () => {
     const data = { "extraconfig-from-values.hcl": "ui = false" };
     const fixture = recordObject(helm(), {
       apiVersion: "v1",
@@ -273,13 +282,13 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.doesNotMatch(finding, /hunter2/);
   });
 
-  it("passes a change that a webhook repeats in the dry run", async () => {
+  it("does not report a change that a mutating webhook also makes in the dry run", async () => {
     const fixture = patchUi(helm());
     fixture.kube.answer("mergePatch", UI, () => fixture.kube.peek(UI));
     assert.equal(await findingOf(fixture), "");
   });
 
-  it("tells a webhook from a person by the field manager if it may not dry-run", async () => {
+  it("distinguishes a webhook's change from a person's by the field manager if dry runs are forbidden", async () => {
     const fixture = patchUi(helm());
     fixture.kube.fail("mergePatch", UI, 403).patch(UI, managedBy("helm", TYPE_FIELD));
     assert.equal(await findingOf(fixture), "");
@@ -297,7 +306,7 @@ describe("edits that a Helm upgrade would undo", () => {
       /remove what was put in its place[^]*edit statefulset openbao/,
     ],
   ] as const)
-    it(`cannot give up an edit on which the apply would fail, and says how to undo it: ${Object.keys(probe)}`, async () => {
+    it(`does not let an edit be discarded if Kubernetes would reject the upgrade, and says how to undo it (${Object.keys(probe)} probe)`, async () => {
       const edited = serverSet({ readinessProbe: { tcpSocket: { port: 8200 } }, workingDir: "/a" });
       const fixture = editSet(helm(), serverSet({ readinessProbe: probe, workingDir: "/b" }), edited);
       const why =
@@ -313,7 +322,7 @@ describe("edits that a Helm upgrade would undo", () => {
       assert.doesNotMatch(finding, /workingDir|hunter2|discardEdits|keep-edits/);
     });
 
-  it("passes what a killed upgrade of this program has written, but not somebody else's", async () => {
+  it("does not report what an interrupted upgrade of this program has written, but reports that of somebody else's upgrade", async () => {
     const after = (ours: boolean): Promise<string> =>
       findingOf(
         recordObject(patchUi(helm()), uiService({ type: "NodePort" }), {
@@ -326,14 +335,14 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.match(await after(false), /spec.type/);
   });
 
-  it("passes an edit that the values of a suspended HelmRelease have", async () => {
+  it("no longer reports an edit once it is added to the values of the suspended HelmRelease", async () => {
     const fixture = editSet(new StepFixture("stop").release({}, true), serverSet(), serverSet(NEWER));
     const [, patch = ""] = /patch helmrelease .* -p '(.*)'/.exec(await findingOf(fixture, "2.6.2")) ?? [];
     fixture.kube.patch(RELEASE, JSON.parse(patch) as object);
     assert.equal(await findingOf(fixture, "2.6.2"), "");
   });
 
-  it("takes consent for the edit that was shown, and not for a later one", async () => {
+  it("accepts discardEdits for the edit that was shown, but reports a later edit of the same field", async () => {
     const fixture = patchUi(helm());
     giveUp(fixture, await findingOf(fixture));
     assert.equal(await findingOf(fixture), "");
@@ -341,7 +350,7 @@ describe("edits that a Helm upgrade would undo", () => {
     assert.match(await findingOf(fixture), /is LoadBalancer.*discardEdits\[1\]/s);
   });
 
-  it("lets an image be given up only until the server has run it", async () => {
+  it("lets a newer image be discarded only as long as the server has not run it", async () => {
     const fixture = editSet(helm(), serverSet(), serverSet(NEWER));
     const untried = await findingOf(fixture);
     assert.match(untried, /tag: "?2.4.0/);

@@ -11,7 +11,9 @@ const BOTH = [STATEFUL_SET, CONFIG_MAP];
 const OF_HELM = { metadata: { annotations: { "meta.helm.sh/release-name": "openbao" } } };
 const [BEFORE, UPGRADE, AFTER] = ["01", "02", "03"].map((day) => `2026-11-${day}T00:00:00Z`);
 
-/** Helm has installed the release, the UI's Service is edited, and this manager has applied these objects. */
+/**
+ * Helm has installed the release, somebody has edited the UI's Service, and `manager` has applied `paths`.
+ */
 function applied(manager: string, paths: readonly string[], time = AFTER): ExternalFixture {
   const fixture = patchUi(new ExternalFixture("pause"));
   fixture.rendered("file").kube.patch(STATEFUL_SET, OF_HELM);
@@ -21,17 +23,17 @@ function applied(manager: string, paths: readonly string[], time = AFTER): Exter
   return fixture;
 }
 
-describe("Helm's record with delivery external", () => {
+describe("Helm's release record as the reference for finding manual edits, with delivery external", () => {
   for (const manager of [
     "kubectl-client-side-apply",
     "kubectl",
     "kustomize-controller",
     "pulumi-kubernetes-1",
   ]) {
-    it(`still counts after ${manager} has applied one object`, async () =>
+    it(`is still used if ${manager} has applied only one object`, async () =>
       assert.match(await findingOf(applied(manager, [STATEFUL_SET])), /is NodePort/));
 
-    it(`is out of date after ${manager} has applied the chart, and the result says so`, async () => {
+    it(`is reported as out of date, and not used, if ${manager} has applied the whole chart since`, async () => {
       const { kube, context } = applied(manager, BOTH);
       const release = await readRelease(kube, context.input);
       const { edits, whyNot = "" } = await externalDelivery.undoneEdits(kube, context.input, release);
@@ -40,10 +42,10 @@ describe("Helm's record with delivery external", () => {
     });
   }
 
-  it("counts if Helm has taken the objects over from such a tool", async () =>
+  it("is used if Helm has upgraded the release after kubectl applied the objects", async () =>
     assert.match(await findingOf(applied("kubectl", BOTH, BEFORE)), /is NodePort/));
 
-  it("still counts after somebody has saved all objects to a file, and applied that", async () => {
+  it("is still used if somebody has only exported Helm's objects and applied them again with kubectl", async () => {
     const fixture = applied("kubectl-client-side-apply", BOTH);
     for (const path of BOTH) fixture.kube.patch(path, lastApplied(OF_HELM));
     assert.match(await findingOf(fixture), /is NodePort/);

@@ -32,7 +32,7 @@ async function found({ kube, context: { input } }: StepFixture, replicas = 3): P
   );
 }
 
-describe("a post-renderer of a HelmRelease, before the cutover", () => {
+describe("the search for a HelmRelease post-renderer that would override the Raft values", () => {
   function patched(target: object | undefined, patch: object): StepFixture {
     const fixture = recorded({}, [], "file");
     const patches = [{ target, patch: stringify(patch) }];
@@ -42,49 +42,67 @@ describe("a post-renderer of a HelmRelease, before the cutover", () => {
 
   for (const [title, target, patch, words] of [
     [
-      "a JSON patch of the replicas",
+      "a JSON patch that sets the replicas",
       SET,
       ONE_REPLICA,
       /patches\[0\] of the HelmRelease gives .* 1 replica, expected 3/,
     ],
-    ["a merge patch without a target", undefined, serverSet(), /1 replica/],
+    ["a merge patch without a target that sets the replicas", undefined, serverSet(), /1 replica/],
     [
-      "a target with a pattern",
+      "a patch of the replicas whose target is a name pattern",
       { group: "apps", name: "open.*", labelSelector: "app=bao" },
       serverSet(),
       /1 replica/,
     ],
-    ["a selector with sets", { labelSelector: "app in (a, bao), !tier, tier!=b" }, ONE_REPLICA, /1 replica/],
-    ["a fixed server config", undefined, configMap("file"), /with file storage, expected Raft/],
     [
-      "a replaced list of variables",
+      "a patch of the replicas whose target is a set-based label selector",
+      { labelSelector: "app in (a, bao), !tier, tier!=b" },
+      ONE_REPLICA,
+      /1 replica/,
+    ],
+    [
+      "a patch that sets a server config with file storage",
+      undefined,
+      configMap("file"),
+      /with file storage, expected Raft/,
+    ],
+    [
+      "a patch that replaces the list of environment variables",
       SET,
       [{ op: "replace", path: ENV, value: [] }],
       /lacks BAO_RAFT_NODE_ID/,
     ],
   ] as const)
-    it(`is found with ${title}`, async () => assert.match(await found(patched(target, patch)), words));
+    it(`reports ${title}`, async () => assert.match(await found(patched(target, patch)), words));
 
   for (const [title, target, patch] of [
-    ["another kind", { kind: "Deployment" }, ONE_REPLICA],
-    ["another name", { name: "open" }, ONE_REPLICA],
-    ["other labels", { ...SET, labelSelector: "app!=bao" }, ONE_REPLICA],
-    ["a test of the replicas", SET, [{ ...ONE_REPLICA[0], op: "test" }]],
-    ["an appended variable", SET, [{ op: "add", path: `${ENV}/-`, value: { name: "A" } }]],
-    ["a merged variable", SET, { spec: { template: serverSet({ env: [{ name: "A" }] }).spec.template } }],
+    ["a patch for another kind", { kind: "Deployment" }, ONE_REPLICA],
+    ["a patch for another name", { name: "open" }, ONE_REPLICA],
+    ["a patch for other labels", { ...SET, labelSelector: "app!=bao" }, ONE_REPLICA],
+    ["a JSON patch that only tests the replicas", SET, [{ ...ONE_REPLICA[0], op: "test" }]],
     [
-      "an inserted container",
+      "a patch that appends an environment variable",
+      SET,
+      [{ op: "add", path: `${ENV}/-`, value: { name: "A" } }],
+    ],
+    [
+      "a patch that merges an environment variable",
+      SET,
+      { spec: { template: serverSet({ env: [{ name: "A" }] }).spec.template } },
+    ],
+    [
+      "a patch that inserts a container",
       SET,
       [{ op: "add", path: "/spec/template/spec/containers/0", value: { env: [] } }],
     ],
   ] as const)
-    it(`passes with ${title}`, async () => assert.equal(await found(patched(target, patch)), ""));
+    it(`does not report ${title}`, async () => assert.equal(await found(patched(target, patch)), ""));
 
-  it("may fix the replicas at 1 for a single node", async () =>
+  it("allows a patch that sets the replicas to 1 if only one node is wanted", async () =>
     assert.equal(await found(patched(SET, ONE_REPLICA), 1), ""));
 });
 
-describe("a post-renderer that only Helm's record shows", () => {
+describe("a post-renderer that shows only in Helm's release record", () => {
   const raft = (replicas: number): object => ({
     server: { ha: { enabled: true, replicas, raft: { enabled: true, setNodeId: true } } },
   });
@@ -98,7 +116,7 @@ describe("a post-renderer that only Helm's record shows", () => {
     assert.match(await found(recorded(raft(1), NODE_ID, "file")), /file storage/);
   });
 
-  it("refuses after the apply, but not in the next preview of the release that is still suspended", async () => {
+  it("is refused after the upgrade, but not in the next preview while the HelmRelease is still suspended", async () => {
     const fixture = recorded(raft(1), [], "raft").release({}, true);
     await refuses(refuseOverriddenValues(fixture.context), "F102", /lacks BAO_RAFT_NODE_ID/);
     assert.equal(await found(fixture), "");

@@ -24,10 +24,10 @@ import { jobsMade } from "../../../support/jobsEnd";
 import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 import { simulateTime } from "../../../support/simulatedTime";
 
-describe("delivery by another tool", () => {
+describe("the steps with delivery external", () => {
   simulateTime();
 
-  it("stops the server after its values say Raft, and moves the data; no later step moves it twice", async () => {
+  it("copy the data only once, in step stop, after the user's tool has applied the Raft values", async () => {
     const fixture = (await new ExternalFixture("stop").paused()).applied();
     await fixture.provenKey();
     await fixture.done("file-copy");
@@ -42,7 +42,7 @@ describe("delivery by another tool", () => {
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
   });
 
-  it("moves the data of a server that the guard keeps down since it was restarted (F40)", async () => {
+  it("copy the data of a server that was restarted too early, and that the guard file keeps from starting (F40)", async () => {
     const fixture = (await new ExternalFixture("carry").paused()).applied();
     fixture.servers["openbao-0"]!.up = false;
     fixture.kube.onWrite(({ path }) => void (path.endsWith("/scale") && fixture.noPod()));
@@ -50,7 +50,7 @@ describe("delivery by another tool", () => {
   });
 
   for (const step of [askRaftValues, askReplicas, rollbackAskValues, resume] as readonly Step[]) {
-    it(`asks in the gate for the rights that step ${step.id} uses (F59)`, async () => {
+    it(`use only permissions that the gate checks in step ${step.id} (F59)`, async () => {
       const fixture = (await new ExternalFixture(step.id).paused()).applied();
       fixture.kube.put(APPLICATION, application({ automated: {} }));
       if (step !== askRaftValues) fixture.onRaft();

@@ -17,7 +17,7 @@ const STANDALONE = ["spec", "values", "server", "standalone", "enabled"];
 const FROM_GIT = [STANDALONE, ["spec", "values", "server", "ha", "replicas"]];
 const LAYER = { server: { standalone: { enabled: false }, ha: { enabled: true, raft: { enabled: true } } } };
 
-/** A HelmRelease from Git, as kustomize-controller applies it. */
+/** Returns a fixture with a HelmRelease from Git, as kustomize-controller applies it. */
 function fixtureOf(): StepFixture {
   const fixture = new StepFixture("pause");
   const release = ownedRelease({ values: OLD });
@@ -43,13 +43,15 @@ async function refusedByName(fixture: StepFixture, words: RegExp): Promise<void>
   assert.deepEqual(fixture.kube.writes, []);
 }
 
-/** The step's guards let it through: it waits for the pod, which nobody starts here. */
+/**
+ * Asserts that step roll passes its checks. It then times out waiting for the pod, which nobody starts here.
+ */
 const goesOn = (fixture: StepFixture) => assert.rejects(fixture.runAs(roll), /waited 1 s for pod openbao-0/);
 
-describe("the fields that are taken by force (hazard F53)", () => {
+describe("the protection of the HelmRelease fields that the program takes over (F53)", () => {
   simulateTime();
 
-  it("are recorded with their owners of before the pause, and those owners are no conflict", async () => {
+  it("records their owners at the pause, and does not treat those owners as a conflict", async () => {
     const fixture = await stopped();
     assert.deepEqual(JSON.parse(annotations(fixture)[OWNERS_ANNOTATION]!), {
       [FROM_GIT[0]!.join(".")]: [`kustomize-controller (Apply, ${T0})`],
@@ -60,7 +62,7 @@ describe("the fields that are taken by force (hazard F53)", () => {
     await goesOn(fixture);
   });
 
-  it("stop the next step when somebody writes one before the layer: by field, manager and time", async () => {
+  it("stops the next step, and names field, manager and time, if somebody writes such a field before the Raft values are set", async () => {
     const fixture = await stopped();
     await writeValues(fixture, { server: { ha: { replicas: 2 } } }, "argocd-controller");
     const [{ time } = { time: "" }] = ownersOf(fixture.kube.peek(RELEASE), FROM_GIT[1]!);
@@ -72,14 +74,14 @@ describe("the fields that are taken by force (hazard F53)", () => {
     );
   });
 
-  it("stop it when somebody takes one back after the layer", async () => {
+  it("stops the next step if somebody changes such a field back after the Raft values are set", async () => {
     const fixture = await stopped();
     await writeValues(fixture, LAYER, OUR_MANAGERS.values);
     await writeValues(fixture, { server: { standalone: { enabled: true } } }, "kubectl-edit");
     await refusedByName(fixture, /spec\.values\.server\.standalone\.enabled by kubectl-edit \(Update, /);
   });
 
-  it("do not stop it when somebody writes another field, though that moves the time of their entry", async () => {
+  it("does not stop the next step if a recorded owner writes another field, although that updates its managedFields time", async () => {
     const fixture = fixtureOf();
     const managedFields = [managedBy("kubectl-edit", "Update", T0, FROM_GIT)];
     fixture.kube.patch(RELEASE, { metadata: { managedFields } });
@@ -89,7 +91,7 @@ describe("the fields that are taken by force (hazard F53)", () => {
     await goesOn(fixture);
   });
 
-  it("go on once a person lets what is there count, by removing the record", async () => {
+  it("lets the step continue once the user accepts the change by removing the annotation with the recorded owners", async () => {
     const fixture = await stopped();
     await writeValues(fixture, { server: { ha: { replicas: 2 } } }, "kubectl-edit");
     await refusedByName(fixture, new RegExp(`annotate helmrelease openbao ${OWNERS_ANNOTATION}-$`));
@@ -97,7 +99,7 @@ describe("the fields that are taken by force (hazard F53)", () => {
     await goesOn(fixture);
   });
 
-  it("name who resumed the HelmRelease, and when", async () => {
+  it("stops the next step if somebody resumes the HelmRelease, and says who did it and when", async () => {
     const fixture = await stopped();
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } }, { fieldManager: "kubectl-patch" });
     await refusedByName(
@@ -106,7 +108,7 @@ describe("the fields that are taken by force (hazard F53)", () => {
     );
   });
 
-  it("tell that a removed field has no owner, and who wrote last", async () => {
+  it("names the last other writer if spec.suspend was removed, because a removed field has no owner", async () => {
     const fixture = await stopped();
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: null } }, { fieldManager: "flux" });
     await refusedByName(
@@ -116,10 +118,10 @@ describe("the fields that are taken by force (hazard F53)", () => {
   });
 });
 
-describe("a pause that somebody ended before the stop, and that is made again (hazard F53)", () => {
+describe("step pause, after somebody has resumed and edited the HelmRelease before the stop (F53)", () => {
   simulateTime();
 
-  it("records values and owners anew: the way back is what they set, not what was there at first", async () => {
+  it("records the values and owners again, so that a rollback restores the edited values", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     const spec = { suspend: false, values: { server: { ha: { replicas: 5 } } } };

@@ -18,7 +18,7 @@ const said = (observedGeneration: number, ...conditions: Conditions): HelmReleas
   status: { observedGeneration, conditions },
 });
 
-/** What helm-controller says once it is let to run. */
+/** Returns a fixture in which helm-controller reports this status once the HelmRelease is resumed. */
 function answering(status: (generation: number) => HelmRelease): StepFixture {
   const fixture = new StepFixture("flip").release(RAFT_VALUES, true);
   fixture.kube.onWrite(({ path }) => {
@@ -29,34 +29,42 @@ function answering(status: (generation: number) => HelmRelease): StepFixture {
   return fixture;
 }
 
-describe("what Flux says of an upgrade (hazard F54)", () => {
+describe("the result of an upgrade, read from the HelmRelease's status (F54)", () => {
   const cases: readonly [string, HelmRelease, ReturnType<typeof upgradeResult>][] = [
-    ["it is ready", said(2, one("Ready", "True")), "applied"],
-    ["an earlier one was ready", said(1, one("Ready", "True")), undefined],
-    ["it fails for good", said(2, one("Ready", "False", "UpgradeFailed", 2)), "failed"],
-    ["an earlier one failed", said(1, one("Ready", "False", "UpgradeFailed", 1)), undefined],
-    ["it fails before Helm has stored it", said(1, one("Ready", "False", "UpgradeFailed", 2)), "retrying"],
-    ["it waits for its chart", said(1, one("Ready", "False", "ArtifactFailed", 2)), undefined],
+    ["the new generation is Ready", said(2, one("Ready", "True")), "applied"],
+    ["only an earlier generation was Ready", said(1, one("Ready", "True")), undefined],
     [
-      "it is done, and the chart's own test still runs",
+      "the new generation was observed and has failed",
+      said(2, one("Ready", "False", "UpgradeFailed", 2)),
+      "failed",
+    ],
+    ["only an earlier generation has failed", said(1, one("Ready", "False", "UpgradeFailed", 1)), undefined],
+    [
+      "the upgrade has failed before Helm stored a revision",
+      said(1, one("Ready", "False", "UpgradeFailed", 2)),
+      "retrying",
+    ],
+    ["Flux still waits for the chart", said(1, one("Ready", "False", "ArtifactFailed", 2)), undefined],
+    [
+      "the upgrade has succeeded, and the chart's own test still runs",
       said(1, one("Ready", "Unknown", "Progressing", 2), one("Released", "True", "UpgradeSucceeded", 2)),
       "applied",
     ],
     [
-      "an earlier one was done",
+      "only an earlier generation was released",
       said(1, one("Ready", "Unknown", "Progressing", 2), one("Released", "True", "UpgradeSucceeded", 1)),
       undefined,
     ],
   ];
   for (const [title, release, result] of cases)
-    it(`is ${result ?? "nothing yet"} where ${title}`, () => assert.equal(upgradeResult(release, 2), result));
+    it(`is ${result ?? "still open"} if ${title}`, () => assert.equal(upgradeResult(release, 2), result));
 });
 
-describe("an upgrade that Helm never stores, such as one that the chart's schema refuses (hazard F54)", () => {
+describe("an upgrade that fails before Helm stores a revision, as with a schema error (F54)", () => {
   const refused = (generation: number) => said(1, one("Ready", "False", "UpgradeFailed", generation));
   const nothing = () => Promise.resolve(undefined);
 
-  it("is given up after the time for Flux to try again, and not after that for a pod", async () => {
+  it("is given up after the time allowed for Flux's retries, and not the longer pod timeout, and Flux is suspended again", async () => {
     const fixture = answering(refused);
     Object.assign(fixture.context.input, { podTimeoutSeconds: 60 });
     await assert.rejects(
@@ -70,7 +78,7 @@ describe("an upgrade that Helm never stores, such as one that the chart's schema
     assert.equal(fixture.kube.peek<HelmRelease>(RELEASE)?.spec?.suspend, true);
   });
 
-  it("counts as applied when Flux comes through with it in that time", async () => {
+  it("counts as applied if one of Flux's retries succeeds in time", async () => {
     const fixture = answering(refused);
     Object.assign(fixture.context.input, { podTimeoutSeconds: 10 });
     setTimeout(() => {
@@ -81,7 +89,7 @@ describe("an upgrade that Helm never stores, such as one that the chart's schema
   });
 });
 
-describe("a release that Flux 2.7 still calls failed, though it is as it should be (hazard F54)", () => {
+describe("a HelmRelease that Flux 2.7 still reports as failed, although its objects are correct (F54)", () => {
   const FORCE = "reconcile.fluxcd.io/forceAt";
 
   function stuck(): StepFixture {
@@ -97,11 +105,11 @@ describe("a release that Flux 2.7 still calls failed, though it is as it should 
     return fixture;
   }
 
-  it("is settled by one more upgrade", async () => {
+  it("is made Ready by forcing one more upgrade", async () => {
     await fluxDelivery.waitSettled(stuck().context);
   });
 
-  it("is left alone once the Lease is lost (F10)", async () => {
+  it("is not changed once the Lease is lost (F10)", async () => {
     const { context, kube } = stuck();
     context.lease.assertHeld = () => Promise.reject(new Error("the Lease is lost"));
     await assert.rejects(fluxDelivery.waitSettled(underLease(context)), /the Lease is lost/);

@@ -53,8 +53,8 @@ const run = (fixture: StepFixture, step: Step) => fixture.run(step);
 const live = (fixture: StepFixture) => fixture.kube.peek<HelmRelease>(HOME)!;
 const valuesOf = (fixture: StepFixture) => live(fixture).spec?.values as Record<string, object>;
 
-describe("a HelmRelease in another namespace, with OpenBao's chart as a dependency (hazards I1, I4)", () => {
-  it("is paused where it is, and keeps a record of OpenBao's own values", async () => {
+describe("a HelmRelease in another namespace, with OpenBao's chart as a dependency (I1, I4)", () => {
+  it("is suspended in its own namespace, and gets a record of OpenBao's original values", async () => {
     const fixture = elsewhere();
     await run(fixture, pause);
     assert.equal(live(fixture).spec?.suspend, true);
@@ -66,7 +66,7 @@ describe("a HelmRelease in another namespace, with OpenBao's chart as a dependen
     );
   });
 
-  it("gets the values for Raft below the dependency's key, and its old ones back; the other parts stay", async () => {
+  it("gets the Raft values below the dependency's key, and its old values back in a rollback, without changes to other values", async () => {
     const fixture = elsewhere();
     await run(fixture, pause);
     const { metadata, spec } = fluxDelivery.patched!(fixture.context.input);
@@ -84,7 +84,7 @@ describe("a HelmRelease in another namespace, with OpenBao's chart as a dependen
     assert.deepEqual(valuesOf(fixture), { vault: OLD, database: { size: "1Gi" } });
   });
 
-  it("is watched there: a change of OpenBao's values by somebody is refused, one of the database's is not", async () => {
+  it("makes the next step refuse if somebody changes OpenBao's values, but not if they change another dependency's", async () => {
     const fixture = elsewhere();
     await run(fixture, pause);
     const edit = (values: object) =>
@@ -96,7 +96,7 @@ describe("a HelmRelease in another namespace, with OpenBao's chart as a dependen
     await refuses(run(fixture, pause), "F53", /server\.standalone\.enabled by other-controller/);
   });
 
-  it("is resumed as it was found", async () => {
+  it("has its original spec again after it is resumed", async () => {
     const fixture = elsewhere();
     const before = live(fixture).spec;
     await run(fixture, pause);
@@ -104,7 +104,7 @@ describe("a HelmRelease in another namespace, with OpenBao's chart as a dependen
     assert.deepEqual(live(fixture).spec, before);
   });
 
-  it("asks for Raft also where an object of spec.valuesFrom says so", async () => {
+  it("counts as selecting Raft if an object in spec.valuesFrom has the Raft values", async () => {
     const fixture = elsewhere([{ kind: "ConfigMap", name: "values-7b9f2" }]);
     fixture.kube.put(VALUES, { data: { "values.yaml": JSON.stringify({ vault: RAFT_VALUES }) } });
     assert.equal(wantsRaft(await readRelease(fixture.kube, fixture.context.input)), true);

@@ -12,10 +12,10 @@ const of = async (kube: FakeKube, release: object) => fluxNeeds(kube, release, "
 const object = (status: object) => ({ metadata: { generation: 2 }, status });
 const condition = (type: string, status: string) => ({ type, status });
 
-describe("what Flux needs before an upgrade, judged as its helm-controller does (F54)", () => {
+describe("the check of the dependencies and the chart that Flux needs for an upgrade (F54)", () => {
   const dependent = (more: object = {}) => ({ spec: { dependsOn: [{ name: "storage", ...more }] } });
 
-  it("is a dependency that is Ready in its newest generation", async () => {
+  it("counts a dependency as ready only if its newest generation is Ready", async () => {
     const ready = [condition("Ready", "True")];
     for (const [observedGeneration, state] of [
       [2, "ready"],
@@ -26,18 +26,18 @@ describe("what Flux needs before an upgrade, judged as its helm-controller does 
     }
   });
 
-  it("leaves a dependency with an expression of its own to Flux", async () => {
+  it("counts a dependency with its own readyExpr as ready, and leaves that expression to Flux", async () => {
     const kube = new FakeKube().put(DEPENDENCY, object({}));
     const [need] = await of(kube, dependent({ readyExpr: "dep.spec.suspend" }));
     assert.equal(need?.state, "ready");
   });
 
-  it("takes no object for missing that this user may not read", async () => {
+  it("does not report an object as missing if the user may not read it", async () => {
     const needs = await of(new FakeKube().fail("get", DEPENDENCY, 403, "Forbidden"), dependent());
     assert.deepEqual([needs[0]?.state, missingNeeds(needs)], ["unseen", undefined]);
   });
 
-  it("is a chart that was fetched once: a source that cannot be reached now has it still", async () => {
+  it("counts a chart source as ready if it has an artifact and is not stalled, even if it cannot be reached now", async () => {
     const chart = { spec: { chartRef: { kind: "OCIRepository", name: "bao" } } };
     const status = { observedGeneration: 2, conditions: [condition("Ready", "False")] };
     const state = async (more: object) => {
@@ -50,10 +50,10 @@ describe("what Flux needs before an upgrade, judged as its helm-controller does 
   });
 });
 
-describe("the account by which Flux applies the release (F59)", () => {
+describe("the service account with which Flux applies the release (F59)", () => {
   const release = { spec: { serviceAccountName: "tenant" } };
 
-  it("is one of the HelmRelease's namespace, with rights in OpenBao's", async () => {
+  it("is taken from the HelmRelease's namespace, and its permissions are checked in OpenBao's namespace", async () => {
     const kube = new FakeKube().answer(
       "create",
       /namespaces\/openbao\/localsubjectaccessreviews$/,
@@ -67,7 +67,7 @@ describe("the account by which Flux applies the release (F59)", () => {
     assert.deepEqual(account, { name: "flux-system/tenant", lacks: [] });
   });
 
-  it("needs none of the rights on pods where it may escalate and bind", async () => {
+  it("needs no permissions on pods if it may escalate and bind Roles", async () => {
     const kube = new FakeKube().answer("create", /localsubjectaccessreviews$/, (_path, _query, body) => {
       const { resource } = (body as { spec: { resourceAttributes: { resource: string } } }).spec
         .resourceAttributes;
@@ -77,7 +77,7 @@ describe("the account by which Flux applies the release (F59)", () => {
     assert.deepEqual(account, { name: "openbao/tenant", lacks: [] });
   });
 
-  it("is not asked about where Flux applies the release by its own", async () => {
+  it("is not checked if the HelmRelease names none, so that Flux uses its own account", async () => {
     const kube = new FakeKube().fail("get", /helm-controller$/, 403, "Forbidden");
     assert.equal(await readFluxAccount(kube, { spec: {} }, AT, undefined), undefined);
     assert.deepEqual(kube.writes, []);

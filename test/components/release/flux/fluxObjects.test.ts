@@ -18,20 +18,20 @@ const withRevision = (revision: string, metadata?: Record<string, string>) => ({
   status: { artifact: { revision, ...(metadata && { metadata }) } },
 });
 
-describe("the Git commit that a Flux source holds (hazard F69)", () => {
+describe("the Git commit of a Flux source (F69)", () => {
   it("is read from each form of a GitRepository's revision", () => {
     for (const text of [`main@sha1:${SHA}`, `refs/heads/main@sha1:${SHA}`, `sha1:${SHA}`, `main/${SHA}`, SHA])
       assert.equal(commitOf(withRevision(text), { kind: "GitRepository" }), SHA, text);
   });
 
-  it("of an OCI artifact is its noted origin, and never its own digest", () => {
+  it("is read from an OCI artifact's revision annotation, and never from the artifact's own digest", () => {
     const digest = `latest@sha256:${"ab".repeat(32)}`;
     assert.equal(commitOf(withRevision(digest), { kind: "OCIRepository" }), undefined);
     const noted = withRevision(digest, { [ORIGIN]: `main@sha1:${SHA}` });
     assert.equal(commitOf(noted, { kind: "OCIRepository" }), SHA);
   });
 
-  it("is not known of a source without an artifact, or with another revision", () => {
+  it("is unknown if the source has no artifact, or its revision is not a full commit hash", () => {
     assert.equal(commitOf({}, { kind: "GitRepository" }), undefined);
     assert.equal(commitOf(withRevision("main@sha1:beef"), { kind: "GitRepository" }), undefined);
   });
@@ -42,22 +42,23 @@ describe("a Kustomization's source", () => {
     sourceOf({ spec: { sourceRef } }, "flux-system");
   const at = (version: string) => `/apis/source.toolkit.fluxcd.io/${version}/namespaces/n/ocirepositories/a`;
 
-  it("lies in its own namespace unless another is named", () => {
+  it("is in the Kustomization's namespace unless sourceRef names another", () => {
     assert.equal(of({ kind: "GitRepository", name: "a" })?.namespace, "flux-system");
     assert.equal(of({ kind: "OCIRepository", name: "a", namespace: "n" })?.namespace, "n");
   });
 
-  it("of an unknown kind is not known", () => assert.equal(of({ kind: "Other", name: "a" }), undefined));
+  it("is unknown if its kind is not supported", () =>
+    assert.equal(of({ kind: "Other", name: "a" }), undefined));
 
   for (const version of ["v1", "v1beta2"])
-    it(`is found where Flux has ${version} of an OCIRepository`, async () => {
+    it(`is found if Flux serves OCIRepository as API version ${version}`, async () => {
       const kube = new FakeKube().put(at(version), { status: {} });
       const ref = of({ kind: "OCIRepository", name: "a", namespace: "n" })!;
       assert.equal((await findSource(kube, ref))?.path, at(version));
     });
 });
 
-describe("the revision whose objects a Kustomization applied last (hazard I39)", () => {
+describe("the revision whose objects a Kustomization applied last (I39)", () => {
   const after = (reason: string, status: string) =>
     appliedRevision({
       status: {
@@ -66,12 +67,12 @@ describe("the revision whose objects a Kustomization applied last (hazard I39)",
       },
     });
 
-  it("is the newest one where only the health check after it failed", () => {
+  it("is lastAttemptedRevision if only the health check after the apply has failed", () => {
     assert.equal(after("HealthCheckFailed", "False"), "new");
     assert.equal(after("HealthCheckCanceled", "False"), "new");
   });
 
-  it("is the one before where the newest could not be applied", () => {
+  it("is lastAppliedRevision if the newest build or apply has failed, or if the Kustomization is Ready", () => {
     for (const reason of ["BuildFailed", "ReconciliationFailed"]) assert.equal(after(reason, "False"), "old");
     assert.equal(after("ReconciliationSucceeded", "True"), "old");
   });
@@ -85,13 +86,13 @@ describe("whether a Kustomization has applied its objects", () => {
     status: { conditions },
   });
 
-  it("is not told by what it said of an earlier spec, as while it was suspended", () => {
+  it("is false if its conditions are missing or from an earlier generation, as after a suspension", () => {
     assert.equal(appliedSince(owner({ type: "Ready", status: "True", observedGeneration: 2 })), false);
     assert.equal(appliedSince(owner({ type: "Healthy", status: "True", observedGeneration: 2 })), false);
     assert.equal(appliedSince({ metadata: { generation: 3 } }), false);
   });
 
-  it("is true once it is ready, or checks the health of what it applied: a suspended HelmRelease keeps that waiting", () => {
+  it("is true once it is Ready or has begun its health checks, which a suspended HelmRelease keeps from finishing", () => {
     assert.equal(appliedSince(owner({ type: "Ready", status: "True", observedGeneration: 3 })), true);
     const progressing = { type: "Ready", status: "Unknown", reason: "Progressing", observedGeneration: 3 };
     assert.equal(appliedSince(owner(progressing)), false);
@@ -108,15 +109,15 @@ describe("whether a Kustomization has applied its objects", () => {
   });
 });
 
-describe("how long a run of a Kustomization may take", () => {
-  it("is its timeout, else its interval, in Go's words", () => {
+describe("the time allowed for a Kustomization's reconciliation", () => {
+  it("is spec.timeout, or else spec.interval, parsed as a Go duration", () => {
     assert.equal(runSeconds({ spec: { timeout: "1h2m3s", interval: "5m" } }), 3723);
     assert.equal(runSeconds({ spec: { interval: "1.5m" } }), 90);
     assert.equal(runSeconds({}), 0);
   });
 });
 
-describe("whether Flux replaces variables in what a Kustomization applies (hazard F69)", () => {
+describe("whether Flux substitutes variables in a Kustomization's objects (F69)", () => {
   const cases: readonly [NonNullable<Kustomization["spec"]>, boolean][] = [
     [{}, false],
     [{ postBuild: {} }, false],
@@ -128,7 +129,7 @@ describe("whether Flux replaces variables in what a Kustomization applies (hazar
   for (const [spec, is] of cases)
     it(`is ${is} with ${JSON.stringify(spec)}`, () => assert.equal(substitutes({ spec }), is));
 
-  it("is what the landing goes by, and the replica count is looked at apart", async () => {
+  it("is passed to stage land, together with the inline variables except the replica count", async () => {
     const { context } = new StepFixture("land-git");
     const git = { checkout: ".", branch: "b", replicasVariable: "openbao_replicas", push: false };
     const owner = { spec: { postBuild: { substitute: { openbao_replicas: "1", domain: "x" } } } };
@@ -148,20 +149,20 @@ describe("a variable of a Kustomization", () => {
     spec: { postBuild: { substituteFrom: names.map((name) => ({ kind: "ConfigMap", name })) } },
   });
 
-  it("is what the last ConfigMap says that has it", () => {
+  it("has the value from the last ConfigMap in substituteFrom that defines it", () => {
     assert.equal(variableValue(from("base", "cluster"), "openbao_replicas", maps), "3");
     assert.equal(variableValue(from("cluster", "base"), "openbao_replicas", maps), "1");
     assert.equal(variableValue(from("base", "cluster"), "other", maps), "x");
   });
 
-  it("is what the Kustomization itself says before all", () => {
+  it("has its inline value from postBuild.substitute in preference to any ConfigMap", () => {
     const own: Kustomization = {
       spec: { postBuild: { ...from("base").spec?.postBuild, substitute: { openbao_replicas: "5" } } },
     };
     assert.equal(variableValue(own, "openbao_replicas", maps), "5");
   });
 
-  it("is not known where only a Secret could have it", () => {
+  it("is unknown if only a Secret could define it", () => {
     const owner: Kustomization = {
       spec: { postBuild: { substituteFrom: [{ kind: "Secret", name: "base" }] } },
     };

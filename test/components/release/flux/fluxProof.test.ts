@@ -14,7 +14,7 @@ const DEPENDENCY = RELEASE.replace(/openbao$/, "storage");
 
 const ready = (status: "True" | "False", reason = "") => [{ type: "Ready", status, reason, message: "why" }];
 
-/** OpenBao's HelmRelease depends on another one. */
+/** Makes OpenBao's HelmRelease depend on another HelmRelease with this Ready status. */
 function dependsOn(fixture: StepFixture, status: "True" | "False"): StepFixture {
   fixture.kube.patch(RELEASE, { spec: { dependsOn: [{ name: "storage" }] } });
   fixture.kube.put(DEPENDENCY, {
@@ -41,14 +41,14 @@ const replicas = (fixture: StepFixture) =>
 const isSuspended = (fixture: StepFixture, path: string) =>
   fixture.kube.peek<HelmRelease>(path)!.spec?.suspend === true;
 
-describe("what Flux needs before it upgrades the release (hazard F54)", () => {
-  it("is looked at before anything is paused: another HelmRelease that is not ready", async () => {
+describe("the check that Flux is able to upgrade the release (F54)", () => {
+  it("makes step pause refuse, before anything is suspended, if a HelmRelease in dependsOn is not ready", async () => {
     const fixture = dependsOn(running(), "False");
     await refuses(fixture, pause, /HelmRelease openbao\/storage is not ready\. The server still runs/);
     assert.deepEqual([isSuspended(fixture, RELEASE), isSuspended(fixture, OWNER)], [false, false]);
   });
 
-  it("is proved by one run of Flux, which may see what this program does not", async () => {
+  it("lets Flux reconcile once before the pause, and refuses if Flux itself reports a problem", async () => {
     const fixture = running();
     fixture.kube.onWrite(({ path }) => {
       const release = fixture.kube.peek<HelmRelease & Record<string, unknown>>(RELEASE)!;
@@ -64,19 +64,19 @@ describe("what Flux needs before it upgrades the release (hazard F54)", () => {
     assert.equal(isSuspended(fixture, OWNER), false);
   });
 
-  it("is looked at again right before the stop: it may have broken since the pause", async () => {
+  it("is repeated by step stop, which leaves the server running if a dependency has broken since the pause", async () => {
     const fixture = dependsOn(await fixtures["paused"]!(new StepFixture("stop")), "False");
     await refuses(fixture, stop, /HelmRelease openbao\/storage is not ready/);
     assert.equal(replicas(fixture), 1);
   });
 
-  it("is looked at before a rollback stops a server that serves", async () => {
+  it("keeps a rollback from stopping a running server if a dependency is not ready", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     await refuses(dependsOn(fixture, "False"), rollbackStop, /HelmRelease openbao\/storage is not ready/);
     assert.equal(replicas(fixture), 1);
   });
 
-  it("holds nothing up once it is ready", async () => {
+  it("lets step pause finish if the dependency is ready", async () => {
     const fixture = dependsOn(running(), "True");
     assert.equal((await fixture.run(pause)).result, "done");
   });

@@ -23,8 +23,8 @@ function overwritten(...history: Record<string, unknown>[]): StepFixture {
   return fixture;
 }
 
-describe("the repair of a HelmRelease that has got its old values", () => {
-  it("restores the last config for Raft and all voters, keeps the other values, and ends paused", async () => {
+describe("the repair of a HelmRelease that somebody has reset to its old values", () => {
+  it("restores the newest Raft config and the full replica count, keeps the other values, and leaves Flux paused", async () => {
     const fixture = overwritten(raftLayer("older"), RAFT, OLD);
     for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
     await repairValues(fixture.context, true);
@@ -33,7 +33,7 @@ describe("the repair of a HelmRelease that has got its old values", () => {
     assert.equal(await pauseBroken(fixture.context), undefined);
   });
 
-  it("keeps the owners from before the pause, to whom the fields are returned", async () => {
+  it("keeps the record of the field owners from before the pause, who get the fields back later", async () => {
     const fixture = overwritten(RAFT, OLD);
     const field = "spec.values.server.standalone.enabled";
     const owners = JSON.stringify({ [field]: ["kubectl (Apply, 2026-11-24T07:00:00Z)"] });
@@ -43,14 +43,14 @@ describe("the repair of a HelmRelease that has got its old values", () => {
     assert.ok(wasOwner(fixture.kube.peek(RELEASE)!, field.split("."), owner));
   });
 
-  it("changes nothing without the Lease", async () => {
+  it("changes nothing if the Lease is lost", async () => {
     const fixture = overwritten(RAFT, OLD);
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
     await assert.rejects(repairValues(underLease(fixture.context, lease), true), /lost/);
     assert.deepEqual(fixture.kube.writesTo(RELEASE), []);
   });
 
-  it("changes nothing if Helm's history has no such config (F53)", async () => {
+  it("refuses, and changes nothing, if Helm's history no longer has a Raft config (F53)", async () => {
     const fixture = overwritten(OLD);
     await refuses(repairValues(fixture.context, true), "F53", /no longer has the server config/);
     assert.deepEqual(fixture.kube.writesTo(RELEASE), []);

@@ -3,7 +3,7 @@ import { installedName } from "../../../../components/release/flux/installedName
 import { gateRow } from "../../../support/gateRow";
 import { RELEASE, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 
-describe("the StatefulSet of a HelmRelease", () => {
+describe("the StatefulSet that a HelmRelease installs", () => {
   const cases: [spec: object, place: string, why: string | undefined][] = [
     [{}, "openbao/openbao", undefined],
     [{ targetNamespace: "openbao", releaseName: "openbao" }, "openbao/openbao", undefined],
@@ -21,7 +21,7 @@ describe("the StatefulSet of a HelmRelease", () => {
     });
   }
 
-  it("is named by the gate where it is missing, with the cause (F41)", async () => {
+  it("is named in the gate's finding, with the reason for its name, if the configured StatefulSet does not exist (F41)", async () => {
     const fixture = standaloneFixture().patch(RELEASE, { spec: { targetNamespace: "x" } });
     fixture.kube.drop(STATEFUL_SET);
     const { found } = await gateRow(fixture, "stateful-set-exists");

@@ -59,10 +59,10 @@ function putSet(
 
 describe("a ResourceSet that applies the HelmRelease", () => {
   let fixture: StepFixture;
-  /** The server's values in the template that Git has. */
+  /** The server's values in the ResourceSet's template in Git. */
   let inGit: object;
 
-  /** Kustomization `apps` applies the ResourceSet from Git, unless the annotation keeps it away. */
+  /** Kustomization `apps` applies the ResourceSet from Git, unless an annotation disables that. */
   function setUp(server: object = STANDALONE, annotations: object = {}): void {
     fixture = new StepFixture("pause");
     inGit = server;
@@ -93,7 +93,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     await fixture.done("land-git");
   }
 
-  it("is recorded, disabled and kept from its Kustomization before the HelmRelease is suspended", async () => {
+  it("is recorded, disabled and shielded from its Kustomization before the HelmRelease is suspended", async () => {
     setUp(STANDALONE, { [SET_RECONCILE]: "enabled" });
     runOperator(fixture.kube, RELEASE);
     await fixture.runAs(pause);
@@ -111,7 +111,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     assert.equal((await fixture.runAs(pause)).result, "already-done");
   });
 
-  it("keeps step pause waiting until the operator has answered", async () => {
+  it("keeps step pause waiting until the Flux Operator has confirmed that it is disabled", async () => {
     setUp();
     await assert.rejects(
       fixture.runAs(pause),
@@ -121,7 +121,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
   });
 
   for (const annotations of [{}, { [SET_RECONCILE]: "enabled", [KUSTOMIZE_RECONCILE]: "ssa" }]) {
-    it(`is restored exactly once Git has the values: ${JSON.stringify(annotations)}`, async () => {
+    it(`gets back exactly its original annotations ${JSON.stringify(annotations)} once Git has the Raft values`, async () => {
       setUp(STANDALONE, annotations);
       const found = annotationsOf(fixture, RESOURCE_SET);
       await migrate();
@@ -166,13 +166,13 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     });
   }
 
-  it("is resumed by the next run, wherever a run of step resume is killed", async () => {
+  it("is resumed by the next run, at whichever write step resume was killed", async () => {
     for (let fatal = 1, isKilled = true; isKilled; fatal++) {
       setUp();
       const found = annotationsOf(fixture, RESOURCE_SET);
       await migrate();
       inGit = RAFT;
-      // The template has arrived already. Otherwise the next run first needs Flux to have applied it.
+      // The new template is already in the cluster. Otherwise the next run would first need Flux to apply it.
       fixture.kube.put(RESOURCE_SET, {
         ...live(fixture, RESOURCE_SET),
         spec: { resources: [{ spec: specOf(RAFT) }] },
@@ -194,7 +194,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     }
   });
 
-  it("has to be enabled by the user who had disabled it, and is disabled again afterwards", async () => {
+  it("must be enabled by the user if it was disabled before the migration, and is disabled again afterwards", async () => {
     setUp(STANDALONE, { [SET_RECONCILE]: "disabled" });
     const found = annotationsOf(fixture, RESOURCE_SET);
     await migrate();
@@ -233,7 +233,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
   });
 
   it("is resumed with a check of the Lease before each write (F9)", async () => {
-    // Neither template differs from the live values, so the operator has to be made to apply the new one.
+    // Neither template differs from the live values, so the operator must be forced to apply the new one.
     setUp({ logLevel: "info" });
     await migrate();
     inGit = { ...RAFT, logLevel: "info" };
@@ -244,7 +244,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     assert.match(events.join(" "), /^(?:(?:check )+write ?){8,}$/);
   });
 
-  it("needs only the permissions that the preview asks for", async () => {
+  it("is resumed with only the permissions that the preview checks", async () => {
     setUp();
     await migrate();
     inGit = RAFT;
@@ -255,7 +255,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     assert.deepEqual([onOwners.length, onOwners.filter((right) => !asked.includes(right))], [4, []]);
   });
 
-  it("counts a failed health check as applied, unless later steps depend on it", () => {
+  it("counts as applied if only its health check has failed, unless it has steps that depend on that check", () => {
     const failed = (message: string, steps: object[] = []) =>
       hasApplied({
         spec: { steps },
@@ -324,7 +324,7 @@ describe("a ResourceSet that applies the HelmRelease's Kustomization", () => {
     assert.deepEqual(live(fixture, OWNER).spec["postBuild"], count("3").postBuild);
   });
 
-  it("ends a step's wait when somebody enables it (F53)", async () => {
+  it("makes a waiting step refuse at once if somebody enables it (F53)", async () => {
     Object.assign(fixture.context.input, { podTimeoutSeconds: LONG });
     putSet(fixture, {});
     await fixture.runAs(pause);
@@ -339,7 +339,7 @@ describe("a ResourceSet that applies the HelmRelease's Kustomization", () => {
     );
   });
 
-  it("does not stop a migration that an earlier release began without pausing it", async () => {
+  it("does not stop a migration that an earlier release began without disabling it, and is disabled by the next pause", async () => {
     await fixture.runAs(pause);
     putSet(fixture, {});
     assert.equal(await pauseBroken(fixture.context), undefined);

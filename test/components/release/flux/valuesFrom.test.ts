@@ -27,9 +27,9 @@ async function merged({ from, own = {}, maps = {}, secrets = {} }: Given): Promi
 const map = (name: string, more: object = {}) => ({ kind: "ConfigMap", name, ...more });
 const secret = (name: string, more: object = {}) => ({ kind: "Secret", name, ...more });
 
-/** The cases of fluxcd/pkg's own test of ChartValuesFromReferences. */
-describe("the values that Flux gives Helm (hazard I40)", () => {
-  it("are each object's over those of the one before, and spec.values over all", async () => {
+/** These cases are from the test of ChartValuesFromReferences in fluxcd/pkg. */
+describe("the Helm values that are merged from a HelmRelease's spec.valuesFrom (I40)", () => {
+  it("let each object override the previous one, and spec.values override them all", async () => {
     const release = await merged({
       from: [map("values"), secret("values")],
       own: { other: "values" },
@@ -45,7 +45,7 @@ describe("the values that Flux gives Helm (hazard I40)", () => {
     assert.deepEqual(release.values, { other: "values" });
   });
 
-  it("have a targetPath over spec.values, though another object follows", async () => {
+  it("let a targetPath override spec.values, even if another object follows", async () => {
     const configuration = ["list", "item", "option"];
     const release = await merged({
       from: [secret("values", { valuesKey: "key", targetPath: "nested.configuration[0]" }), map("values")],
@@ -61,7 +61,7 @@ describe("the values that Flux gives Helm (hazard I40)", () => {
     assert.deepEqual(release.merged?.placed, [{ by: "Secret/values", path: ["nested", "configuration", 0] }]);
   });
 
-  it("have the type that Helm's --set gives a text", async () => {
+  it("give a targetPath's value the type that Helm's --set would give it", async () => {
     const typed = async (text: string, more: object = {}) => {
       const from = [secret("one", { valuesKey: "x", targetPath: "a.b", ...more })];
       return effectiveValues(await merged({ from, secrets: { one: { x: text } } }))["a"];
@@ -72,7 +72,7 @@ describe("the values that Flux gives Helm (hazard I40)", () => {
     assert.deepEqual(await typed("true", { literal: true }), { b: "true" });
   });
 
-  it("lack an object that is not there; only one that is not optional is told", async () => {
+  it("skip a missing or unreadable object, and report it unless it is optional", async () => {
     const release = await merged({
       from: [map("gone", { optional: true }), map("gone"), map("there", { valuesKey: "x" }), map("text")],
       maps: { there: {}, text: { "values.yaml": "s.canary" } },
@@ -85,18 +85,18 @@ describe("the values that Flux gives Helm (hazard I40)", () => {
     ]);
   });
 
-  it("lack a Secret that this user may not read, and say so", async () => {
+  it("skip a Secret that the user may not read, and report that", async () => {
     const kube = new FakeKube().fail("get", `${HOME}/secrets/values`, 403, "Forbidden");
     const release = await withValuesFrom(kube, { spec: { valuesFrom: [secret("values")] } }, "flux-system");
     assert.deepEqual(release.merged?.unread, ["Secret/values (you may not read it)"]);
   });
 
-  it("are those of the HelmRelease alone where it names no object", async () => {
+  it("are just spec.values if spec.valuesFrom is not set", async () => {
     const release: HelmRelease = { spec: { values: { a: 1 } } };
     assert.equal(await withValuesFrom(new FakeKube(), release, "flux-system"), release);
   });
 
-  it("reach nothing but themselves, whatever a path names", async () => {
+  it("cannot pollute Object.prototype through a targetPath, and treat an escaped dot as part of a key", async () => {
     const from = [secret("one", { valuesKey: "x", targetPath: "__proto__.reached" })];
     await merged({ from, secrets: { one: { x: "yes" } } });
     assert.equal(({} as { reached?: unknown }).reached, undefined);

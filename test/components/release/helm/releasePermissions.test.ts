@@ -4,7 +4,7 @@ import { gateRow } from "../../../support/gateRow";
 import { configOf, helmFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
 
 const ADMISSION = "admissionregistration.k8s.io";
-/** What the chart's defaults make beside the server. */
+/** Objects that the chart creates by default, besides the server. */
 const MANIFEST = [
   ["v1", "ServiceAccount", "openbao-agent-injector", "openbao"],
   ["rbac.authorization.k8s.io/v1", "ClusterRole", "openbao-agent-injector-clusterrole"],
@@ -17,7 +17,7 @@ const MANIFEST = [
   )
   .join("\n---\n");
 
-/** Discovery as a real API server answers, in part. */
+/** A part of a real API server's discovery responses. */
 const KINDS = {
   "/api/v1": [{ name: "serviceaccounts", kind: "ServiceAccount", namespaced: true }],
   "/apis/rbac.authorization.k8s.io/v1": [{ name: "clusterroles", kind: "ClusterRole", namespaced: false }],
@@ -34,7 +34,9 @@ interface Asked {
   readonly spec: { readonly resourceAttributes: { readonly name?: string } };
 }
 
-/** A user who has the rights of docs/role-helm.yaml, and those on single objects as `allowed` says. */
+/**
+ * The user has the permissions of docs/role-helm.yaml. `allowed` decides about permissions on named objects.
+ */
 function fixtureOf(allowed: boolean): GateFixture {
   const fixture = helmFixture({ manifest: MANIFEST });
   for (const [path, resources] of Object.entries(KINDS))
@@ -48,8 +50,8 @@ function fixtureOf(allowed: boolean): GateFixture {
 
 const CONFIG = { stage: "cutover", delivery: "helm" };
 
-describe("Helm reads every object of the release in an upgrade (F59)", () => {
-  it("so what is missing on one of them is told in preview, by kind, name and place", async () => {
+describe("the check of the permissions that a Helm upgrade needs on every object of the release (F59)", () => {
+  it("lists each missing get and patch permission with the object's kind, name and namespace", async () => {
     const { access } = await fixtureOf(false).readState(configOf(CONFIG));
     const wanted = [
       'clusterroles.rbac.authorization.k8s.io "openbao-agent-injector-clusterrole" in the cluster',
@@ -68,7 +70,7 @@ describe("Helm reads every object of the release in an upgrade (F59)", () => {
     ["PASS", true, "cutover"],
     ["PASS", false, "network"],
   ] as const) {
-    it(`which the gate answers with ${outcome} at stage ${stage}, where it is ${allowed ? "" : "not "}granted`, async () => {
+    it(`gives ${outcome} in stage ${stage} if those permissions are ${allowed ? "" : "not "}granted`, async () => {
       const row = await gateRow(fixtureOf(allowed), "rights", { ...CONFIG, stage });
       assert.equal(row.outcome, outcome);
     });

@@ -24,24 +24,24 @@ import { handBack } from "../../../../components/steps/land/handBack";
 const JOURNAL = `/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`;
 const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
-describe("stage land puts back exactly what was there", () => {
+describe("stage land, when it resumes what was paused", () => {
   const cases: Record<string, Before> = {
-    "nothing was set": {},
-    "suspend: false was written out": { release: { suspend: false }, owner: { suspend: false } },
-    "the user's HelmRelease was suspended": { release: { suspend: true } },
-    "the user's Kustomization was suspended": { owner: { suspend: true } },
-    "the user's CronJob was suspended": { job: { suspend: true } },
-    "the user had told kustomize-controller to leave the HelmRelease alone": {
+    "restores the objects exactly if no suspend field was set": {},
+    "restores an explicit suspend: false": { release: { suspend: false }, owner: { suspend: false } },
+    "leaves the HelmRelease suspended if the user had suspended it": { release: { suspend: true } },
+    "leaves the Kustomization suspended if the user had suspended it": { owner: { suspend: true } },
+    "leaves a CronJob suspended if the user had suspended it": { job: { suspend: true } },
+    "keeps the user's own annotation reconcile: disabled on the HelmRelease": {
       annotations: { [RECONCILE]: "disabled", mine: "kept" },
     },
-    "the user had told the Kustomization's parent to leave it alone": {
+    "keeps the user's own annotation reconcile: disabled on the Kustomization": {
       ownerAnnotations: { [RECONCILE]: "disabled", mine: "kept" },
     },
-    "the user's Kustomization was suspended, and another value stood there": {
+    "restores another value of the reconcile annotation on a Kustomization that the user had suspended": {
       owner: { suspend: true },
       ownerAnnotations: { [RECONCILE]: "ssa" },
     },
-    "the user had no spec.upgrade": { release: { upgrade: undefined } },
+    "removes spec.upgrade if the HelmRelease had none before": { release: { upgrade: undefined } },
   };
   for (const [title, before] of Object.entries(cases)) {
     it(title, async () => {
@@ -55,7 +55,7 @@ describe("stage land puts back exactly what was there", () => {
     });
   }
 
-  it("also after a run that died in the middle of pausing, and a second one that went on", async () => {
+  it("restores the original state even if the pause was killed halfway and finished by a second run", async () => {
     const fixture = fixtureOf({ annotations: { [RECONCILE]: "ssa" }, owner: { suspend: false } });
     const found = asFound(fixture);
     let writes = 0;
@@ -69,7 +69,7 @@ describe("stage land puts back exactly what was there", () => {
     assert.deepEqual(asFound(fixture), found);
   });
 
-  it("refuses to put an outdated spec.upgrade over one that was changed meanwhile (hazard F53)", async () => {
+  it("refuses to overwrite a spec.upgrade that somebody has changed during the pause (F53)", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(RELEASE, { spec: { upgrade: { remediation: { retries: 9 } } } });
@@ -89,7 +89,7 @@ describe("stage land puts back exactly what was there", () => {
     assert.equal((peek(fixture, RELEASE).spec.upgrade?.["remediation"] as { retries: number }).retries, 9);
   });
 
-  it("does nothing to a HelmRelease that somebody suspends after landing", async () => {
+  it("does not resume a HelmRelease again that somebody has suspended after the migration", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     await landAndResume(fixture);
@@ -100,7 +100,7 @@ describe("stage land puts back exactly what was there", () => {
   });
 });
 
-describe("somebody resumes Flux in the middle (hazard F53)", () => {
+describe("the steps, if somebody resumes a paused object during the migration (F53)", () => {
   const resumed: Record<string, (fixture: StepFixture) => Promise<unknown>> = {
     "helmreleases/openbao": (fixture) => fixture.kube.mergePatch(RELEASE, { spec: { suspend: false } }),
     "kustomizations/apps": (fixture) => fixture.kube.mergePatch(OWNER, { spec: { suspend: null } }),
@@ -115,7 +115,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
   }
 
   for (const [name, act] of Object.entries(resumed)) {
-    it(`is refused by name, and nothing is flipped back: ${name}`, async () => {
+    it(`refuse, name the object and write nothing if ${name} is resumed after the stop`, async () => {
       const fixture = await stopped();
       await act(fixture);
       fixture.kube.writes.length = 0;
@@ -131,7 +131,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     });
   }
 
-  it("is refused after a pause that was killed at its end, and found done by the next run", async () => {
+  it("also refuse if the journal has step pause only as found done, after a run that was killed at its end", async () => {
     const fixture = await stopped();
     const journal = fixture.kube.peek<{ data: Record<string, string> }>(JOURNAL)!;
     const data = Object.fromEntries(
@@ -147,13 +147,13 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     assert.deepEqual(fixture.kube.writes, []);
   });
 
-  it("is refused for a Kustomization that the user had suspended before us", async () => {
+  it("also refuse for a Kustomization that the user had suspended before the migration", async () => {
     const fixture = await stopped({ owner: { suspend: true } });
     await fixture.kube.mergePatch(OWNER, { spec: { suspend: false } });
     await refuses(fixture.runAs(roll), "F53", /kustomizations\/apps/);
   });
 
-  it("is seen after the act, too", async () => {
+  it("refuse before they verify their work if the object is resumed while they act", async () => {
     const fixture = await stopped();
     const step = {
       ...stepOf("act", () => resumed["helmreleases/openbao"]!(fixture)),
@@ -162,7 +162,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     await refuses(fixture.runAs(step), "F53", /helmreleases\/openbao/);
   });
 
-  it("is not what step resume began: killed in between, with Pulumi's state lost, every step goes on (F5)", async () => {
+  it("do not refuse if an interrupted step resume has resumed the object, even if Pulumi's state is lost (F5)", async () => {
     const fixture = await stopped();
     fixture.onRaft().statefulSet(3);
     await fixture.done("land-git");
@@ -180,9 +180,9 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     assert.equal(peek(fixture, CRON_JOB).spec.suspend, false);
   });
 
-  it("goes on once it is suspended again, and still knows what was there at first", async () => {
+  it("continue once the object is suspended again, and restore its original state even if this program's annotations were lost", async () => {
     const fixture = await stopped({ annotations: { [RECONCILE]: "ssa" } });
-    // As an editor of the whole object would: our marks are gone with it.
+    // Replacing the whole object removes this program's annotations, too.
     await fixture.kube.mergePatch(RELEASE, {
       metadata: { annotations: { [PAUSED_ANNOTATION]: null, [RECONCILE]: null } },
       spec: { suspend: true },
@@ -195,7 +195,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     assert.deepEqual(spec.upgrade, UPGRADE);
   });
 
-  it("is not what a run of ours left that was killed while it let Flux apply the values once", async () => {
+  it("suspend the HelmRelease again, instead of refusing, if a killed run had resumed it to apply the values", async () => {
     const fixture = await stopped();
     await fixture.kube.mergePatch(RELEASE, {
       metadata: { annotations: { [APPLYING_ANNOTATION]: "tester" } },
@@ -206,7 +206,7 @@ describe("somebody resumes Flux in the middle (hazard F53)", () => {
     assert.equal(peek(fixture, RELEASE).metadata.annotations?.[APPLYING_ANNOTATION], undefined);
   });
 
-  it("before the stop does no harm: it is paused again, with what is there now", async () => {
+  it("pause it again, and record its current settings, if the server has not been stopped yet", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false, upgrade: { timeout: "1m" } } });

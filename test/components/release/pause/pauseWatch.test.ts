@@ -27,7 +27,7 @@ import { HelmFixture } from "../../../support/fixtures/helmFixture";
 import { logTo } from "../../../support/printed";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
 
-describe("somebody ends the pause while a step is at work (hazard F53)", () => {
+describe("a running step that needs the pause (F53)", () => {
   let fixture: StepFixture;
   beforeEach(async () => (fixture = await pausedFixture()));
 
@@ -38,9 +38,9 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     for (const phase of ["act", "verify"] as const) {
       for (const [what, wait] of [
         ["for an object", forPod],
-        ["for an answer of a server", forAnswer],
+        ["for a server's answer", forAnswer],
       ] as const) {
-        it(`ends the wait ${what} in ${phase} at once: ${name} is resumed`, async () => {
+        it(`refuses at once if ${name} is resumed while its phase ${phase} waits ${what}`, async () => {
           const step = stepOf(phase, async (ctx) => {
             setImmediate(() => void resumeAs(fixture, path));
             await wait(ctx);
@@ -64,7 +64,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     }
   }
 
-  it("holds before the next act that cannot be taken back, with no watch and no time between", async () => {
+  it("refuses at its next Lease check, and does not write, if a CronJob was resumed a moment before", async () => {
     const step = stepOf("act", async (ctx) => {
       await resumeAs(fixture, CRON_JOB);
       await ctx.lease.assertHeld();
@@ -74,7 +74,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     assert.deepEqual(fixture.kube.writesTo(SCALE), []);
   });
 
-  it("is seen by a look where nothing is watched: a CronJob in the middle of a wait", async () => {
+  it("notices by polling that a CronJob, which is not watched, was resumed during a wait", async () => {
     const work = whilePaused(
       fixture.context,
       async (ctx) => {
@@ -86,7 +86,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     await refuses(work, "F53", /resumed cronjobs\/vault-backup/);
   });
 
-  it("is seen when the HelmRelease is deleted", async () => {
+  it("refuses if the HelmRelease is deleted during a wait", async () => {
     const step = stepOf("act", async (ctx) => {
       setImmediate(() => fixture.kube.drop(RELEASE));
       await forPod(ctx);
@@ -98,7 +98,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     );
   });
 
-  it("lists and watches the Kustomization, for which the gate asks beforehand (F59)", async () => {
+  it("lists and watches the Kustomization with exactly the permissions that the gate checks (F59)", async () => {
     const used = new Set<string>();
     const step = stepOf("act", async (ctx) => {
       setImmediate(() => void fixture.pod0("rev-1"));
@@ -111,7 +111,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
     assert.equal(watches(used).length, 2);
   });
 
-  it("leaves a paused cluster alone: the work goes on, and nothing is left that waits", async () => {
+  it("finishes normally if everything stays paused, even if an unrelated annotation changes", async () => {
     const step = stepOf("act", async (ctx) => {
       setImmediate(() => void fixture.pod0("rev-1"));
       await forPod(ctx);
@@ -121,7 +121,7 @@ describe("somebody ends the pause while a step is at work (hazard F53)", () => {
   });
 });
 
-describe("somebody ends the pause while Flux is let to apply the values once (hazard F53)", () => {
+describe("a step that has briefly resumed the HelmRelease to apply values (F53)", () => {
   const opened = (fixture: StepFixture, act: () => unknown) => {
     fixture.kube.onWrite(({ path, body }) => {
       if (path === RELEASE && JSON.stringify(body).includes('"suspend":false'))
@@ -135,7 +135,7 @@ describe("somebody ends the pause while Flux is let to apply the values once (ha
       RELEASE,
     )!;
 
-  it("closes what this program opened, and nothing else", async () => {
+  it("suspends only the HelmRelease again if somebody resumes the Kustomization meanwhile", async () => {
     const fixture = await pausedFixture();
     await refuses(
       opened(fixture, () =>
@@ -149,7 +149,7 @@ describe("somebody ends the pause while Flux is let to apply the values once (ha
     assert.equal(fixture.kube.peek<{ spec: { suspend: boolean } }>(OWNER)!.spec.suspend, false);
   });
 
-  it("never suspends a HelmRelease again that somebody has taken over: our mark is gone", async () => {
+  it("does not suspend the HelmRelease again if somebody has removed this program's annotation from it", async () => {
     const fixture = await pausedFixture();
     await refuses(
       opened(fixture, () =>
@@ -162,8 +162,8 @@ describe("somebody ends the pause while Flux is let to apply the values once (ha
   });
 });
 
-describe("the watch over the pause, at its edges (hazard F53)", () => {
-  it("stays ended though somebody suspends it again: what was written in between is not known", async () => {
+describe("the watch that notices during a step whether the pause has ended (F53)", () => {
+  it("keeps refusing after a resumed object is suspended again, because Flux may have written in between", async () => {
     const fixture = await pausedFixture();
     const step = stepOf("act", async (ctx) => {
       await resumeAs(fixture, OWNER);
@@ -176,7 +176,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     assert.deepEqual(fixture.kube.writesTo(SCALE), []);
   });
 
-  it("never stands in for the Lease: a fence that is lost ends the step before its act (F10)", async () => {
+  it("does not replace the check of the Lease, which still fails if the Lease is lost (F10)", async () => {
     const fixture = await pausedFixture();
     const fence = {
       ...fixture.context.lease,
@@ -186,7 +186,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     await assert.rejects(work, /the Lease is lost/);
   });
 
-  it("is seen by a look where the watch cannot be had, which is said and ends nothing", async () => {
+  it("logs that it cannot watch if the permission is missing, and notices a resumed object by polling", async () => {
     const fixture = await pausedFixture();
     const said: string[] = [];
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
@@ -203,7 +203,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     assert.match(said.join(), /cannot watch.*no right to watch/);
   });
 
-  it("is seen by the watch after one that ended by its time", async () => {
+  it("starts a new watch request after a timeout, and then still notices a resumed object", async () => {
     const fixture = await pausedFixture();
     const kube = Object.create(fixture.kube) as typeof fixture.kube;
     let ends = 2;
@@ -216,7 +216,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     await refuses(work, "F53", /resumed kustomizations\/apps/);
   });
 
-  it("is not said of an API server that fails in a look: that tells nothing", async () => {
+  it("does not take a failed read from the API server for the end of the pause", async () => {
     const fixture = await pausedFixture();
     let failing = 3;
     fixture.kube.answer("get", /cronjobs$/, (path) => {
@@ -235,7 +235,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     assert.ok((await work) <= 0);
   });
 
-  it("sees a value that somebody writes in the middle of a wait, by field and writer (I1)", async () => {
+  it("refuses, and names field and writer, if somebody changes a protected Helm value during a wait (I1)", async () => {
     const fixture = new StepFixture("pause");
     Object.assign(fixture.context.input, { podTimeoutSeconds: 4 });
     const { metadata, ...release } = ownedRelease({ values: RAFT_VALUES });
@@ -258,7 +258,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     );
   });
 
-  it("sees with delivery helm that the Secret of the pause is removed, and takes the Secret for no HelmRelease", async () => {
+  it("notices with delivery helm that the pause's Secret is deleted, and makes no extra checks while it exists", async () => {
     const helm = new HelmFixture("pause");
     await helm.runAs(pause);
     const looks = () => helm.kube.reads.filter((path) => path.endsWith("/cronjobs")).length;
@@ -272,10 +272,10 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     await refuses(work, "F53", /openbao-raft-migration-release/);
   });
 
-  it("ends with the work: no look and no watch comes after it", async () => {
+  it("makes no further request once the step's work has ended", async () => {
     const fixture = await pausedFixture();
     await whilePaused(fixture.context, () => delay(50), 5);
-    // What was under way at the end may still be answered.
+    // A request that was under way at the end may still be answered.
     await delay(20);
     const reads = fixture.kube.reads.length;
     await resumeAs(fixture, OWNER);
@@ -283,19 +283,19 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     assert.deepEqual(fixture.kube.reads.slice(reads), []);
   });
 
-  it("is not asked of a step that does not need it", async () => {
+  it("does not run for a step that does not need the pause", async () => {
     const fixture = await pausedFixture();
     await resumeAs(fixture, OWNER);
     const { needsPause: _none, ...step } = stepOf("act", () => Promise.resolve());
     assert.equal((await fixture.run(step)).result, "done");
   });
 
-  it("holds what comes between the last look and the end: the step is not done", async () => {
+  it("makes the step refuse, instead of finishing, if an object is resumed just before the step ends", async () => {
     const fixture = await pausedFixture();
     for (const phase of ["act", "verify"] as const) {
       const step = stepOf(phase, async (ctx) => {
         await resumeAs(fixture, CRON_JOB);
-        // Seen by this look, whose refusal the step itself overhears.
+        // This check notices the resumed CronJob, and the step swallows its refusal.
         if (phase === "verify") await ctx.lease.assertHeld().catch(() => undefined);
       });
       await refuses(fixture.run(step), "F53", /resumed cronjobs\/vault-backup/);
@@ -303,7 +303,7 @@ describe("the watch over the pause, at its edges (hazard F53)", () => {
     }
   });
 
-  it("holds before the act of a pause that ended since the step looked", async () => {
+  it("keeps a step from acting if the pause has ended while the step examined the cluster", async () => {
     const fixture = await pausedFixture();
     let acted = false;
     const step: Step = {

@@ -13,7 +13,9 @@ import { fixtureOf, landAndResume, peek, READY } from "../../../support/fixtures
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 
-/** What the policy helm-release-remediation-retries of devantler-tech/platform writes, at every write. */
+/**
+ * The policy helm-release-remediation-retries of devantler-tech/platform sets these values on every write.
+ */
 const FORCED = { retries: 3, remediateLastFailure: true };
 const RELEASE_READY = [{ type: "Ready", status: "True" }];
 const UPGRADING = [...RELEASE_READY, { type: "Reconciling", status: "True", reason: "Progressing" }];
@@ -21,7 +23,10 @@ const SEED_JOB = `${JOBS}/vault-seed`;
 const BUSY = [{ type: "Reconciling", status: "True", reason: "Progressing", observedGeneration: 1 }];
 const RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";
 
-/** @param conditions what kustomize-controller has said of the owner; it has said nothing when absent. */
+/**
+ * @param conditions the conditions of the Kustomization that owns the HelmRelease; by default it has no
+ * status
+ */
 function ownedFixture(spec: object = {}, conditions?: readonly object[]): StepFixture {
   const fixture = new StepFixture("pause");
   fixture.kube.put(RELEASE, ownedRelease());
@@ -37,20 +42,20 @@ function putOwner(fixture: StepFixture, owner: object, conditions: readonly obje
   });
 }
 
-/** kustomize-controller applies the parent, whose Git says `suspend: false` for the owner, or for what `path` names. */
+/** Simulates a parent Kustomization, whose Git has `suspend: false` for the object at `path`. */
 async function parentRuns(fixture: StepFixture, path = OWNER): Promise<void> {
   if (peek(fixture, path).metadata.annotations?.[RECONCILE] === "disabled") return;
   await fixture.kube.mergePatch(path, { spec: { suspend: false } });
 }
 
-/** Its waits are short. */
+/** Returns a fixture with short timeouts. */
 function idleFixture(): StepFixture {
   const fixture = ownedFixture();
   Object.assign(fixture.context.input, { podTimeoutSeconds: 0.2 });
   return fixture;
 }
 
-/** As helm-controller writes it: a run says Reconciling at once, and which generation it saw at its end. */
+/** helm-controller sets Reconciling when it begins, and observedGeneration when it ends. */
 const setReleaseStatus = (fixture: StepFixture, conditions: readonly object[], observedGeneration: number) =>
   fixture.kube.patch(RELEASE, { status: { conditions, observedGeneration } });
 
@@ -59,7 +64,7 @@ const putJob = (fixture: StepFixture, status: object) =>
 
 interface Cluster {
   readonly fixture: StepFixture;
-  /** Whether the policy acts on the HelmRelease. */
+  /** Whether the admission policy changes the HelmRelease. */
   policy: boolean;
 }
 
@@ -84,15 +89,15 @@ async function refusesToPause(cluster: Cluster): Promise<void> {
   );
 }
 
-describe("pausing every writer (hazards I1, I38)", () => {
-  it("suspends the Kustomization before the HelmRelease, and the CronJobs too, with Flux's remediation off", async () => {
+describe("step pause (I1, I38)", () => {
+  it("suspends the Kustomization, then the HelmRelease, then the CronJobs, and turns off Flux's remediation", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     const paths = fixture.kube
       .writesBesideJournal()
       .filter(isBesideProof)
       .map(({ path }) => path);
-    // The first asks Flux to reconcile it once, before anything is paused.
+    // The first write asks Flux to reconcile the HelmRelease once, before anything is paused.
     assert.deepEqual(paths, [RELEASE, OWNER, RELEASE, CRON_JOB]);
     for (const path of paths) assert.equal(peek(fixture, path).spec.suspend, true, path);
     assert.deepEqual(peek(fixture, RELEASE).spec.upgrade, {
@@ -103,7 +108,7 @@ describe("pausing every writer (hazards I1, I38)", () => {
     assert.equal(peek(fixture, RELEASE).metadata.annotations?.[RECONCILE], "disabled");
   });
 
-  it("goes on where a killed run stopped: a HelmRelease that is paused alone is not enough", async () => {
+  it("suspends a remaining CronJob if a killed run has suspended only the HelmRelease", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     fixture.kube.put(CRON_JOB, { metadata: { name: "vault-backup" }, spec: { suspend: false } });
@@ -111,7 +116,7 @@ describe("pausing every writer (hazards I1, I38)", () => {
     assert.equal(peek(fixture, CRON_JOB).spec.suspend, true);
   });
 
-  it("writes nothing when all is paused", async () => {
+  it("writes nothing if everything is already paused", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     fixture.kube.writes.length = 0;
@@ -120,9 +125,9 @@ describe("pausing every writer (hazards I1, I38)", () => {
   });
 });
 
-describe("a parent whose Git says suspend: false for the owner (hazards I38, F53)", () => {
+describe("a parent Kustomization whose Git has suspend: false for OpenBao's Kustomization (I38, F53)", () => {
   for (const suspend of [undefined, false, true]) {
-    it(`does not un-suspend it in the outage: suspend was ${suspend ?? "absent"} before`, async () => {
+    it(`cannot resume that Kustomization during the pause, if its spec.suspend was ${suspend ?? "absent"} before`, async () => {
       const fixture = ownedFixture({ suspend });
       await fixture.runAs(pause);
       await parentRuns(fixture);
@@ -130,7 +135,7 @@ describe("a parent whose Git says suspend: false for the owner (hazards I38, F53
     });
   }
 
-  it("is kept away by a second run, too, where an older version of this program paused without it", async () => {
+  it("is also blocked by a second run of step pause if an older release has paused without that protection", async () => {
     const fixture = ownedFixture();
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(OWNER, { metadata: { annotations: { [RECONCILE]: null } } });
@@ -140,7 +145,7 @@ describe("a parent whose Git says suspend: false for the owner (hazards I38, F53
   });
 
   for (const killedAt of [1, 2, 3, 4]) {
-    it(`takes it over again though the resuming was killed at its write ${killedAt}`, async () => {
+    it(`manages that Kustomization again after step resume was killed at write ${killedAt} and repeated`, async () => {
       const fixture = ownedFixture({}, READY);
       await fixture.runAs(pause);
       fixture.threeVoters().statefulSet(3);
@@ -159,8 +164,8 @@ describe("a parent whose Git says suspend: false for the owner (hazards I38, F53
   }
 });
 
-describe("a run of the owner that began before it was suspended (hazards I1, I38)", () => {
-  it("is waited for before the HelmRelease is touched, in bounds, and by name", async () => {
+describe("step pause, if the Kustomization may still be reconciling when it is suspended (I1, I38)", () => {
+  it("waits for the Kustomization before it suspends the HelmRelease, and names it if the wait times out", async () => {
     const fixture = ownedFixture({}, BUSY);
     await assert.rejects(
       fixture.runAs(pause),
@@ -170,7 +175,7 @@ describe("a run of the owner that began before it was suspended (hazards I1, I38
     assert.equal(peek(fixture, RELEASE).spec.suspend, undefined);
   });
 
-  it("is over when it says so: what it wrote last counts as the old values", async () => {
+  it("records the values that the reconciliation wrote last as the original values", async () => {
     const fixture = ownedFixture({}, BUSY);
     fixture.kube.onWrite(({ path }) => {
       if (path !== OWNER) return;
@@ -188,7 +193,7 @@ describe("a run of the owner that began before it was suspended (hazards I1, I38
     );
   });
 
-  it("makes a second run wait, too", async () => {
+  it("waits for the reconciliation in a second run, too", async () => {
     const fixture = ownedFixture();
     await fixture.runAs(pause);
     putOwner(fixture, fixture.kube.peek(OWNER)!, BUSY);
@@ -196,22 +201,22 @@ describe("a run of the owner that began before it was suspended (hazards I1, I38
   });
 
   const idle: Record<string, readonly object[] | undefined> = {
-    "no controller has said anything": undefined,
-    "it is ready": READY,
-    "its last run failed, and would be tried again": [
+    "the Kustomization has no status": undefined,
+    "the Kustomization is Ready": READY,
+    "the last reconciliation has failed and only a retry is pending": [
       { type: "Ready", status: "False", reason: "HealthCheckFailed" },
       { type: "Reconciling", status: "True", reason: "ProgressingWithRetry" },
     ],
   };
   for (const [title, conditions] of Object.entries(idle)) {
-    it(`there is none: ${title}`, async () => {
+    it(`does not wait if ${title}`, async () => {
       assert.equal((await ownedFixture({}, conditions).runAs(pause)).result, "done");
     });
   }
 });
 
-describe("a CronJob that another Kustomization applies, whose Git says suspend: false (hazards I38, F53)", () => {
-  it("stays suspended while that one runs, and is left to it again at the end", async () => {
+describe("a CronJob that another Kustomization applies with suspend: false (I38, F53)", () => {
+  it("stays suspended when that Kustomization reconciles, and is handed back to it in stage land", async () => {
     const fixture = ownedFixture({}, READY);
     fixture.kube.put(CRON_JOB, { metadata: { name: "vault-backup" }, spec: { suspend: false } });
     await fixture.runAs(pause);
@@ -223,8 +228,8 @@ describe("a CronJob that another Kustomization applies, whose Git says suspend: 
   });
 });
 
-describe("the pause is over once nobody is at work any more (hazards I1, F22)", () => {
-  it("waits for an upgrade of the HelmRelease that began before it, in bounds, and a second run does, too", async () => {
+describe("the pause's wait for work in progress (I1, F22)", () => {
+  it("waits, with a timeout and again in a second run, for a HelmRelease upgrade that began before the pause", async () => {
     const fixture = idleFixture();
     setReleaseStatus(fixture, UPGRADING, 1);
     for (let runs = 0; runs < 2; runs += 1)
@@ -232,15 +237,15 @@ describe("the pause is over once nobody is at work any more (hazards I1, F22)", 
         fixture.runAs(pause),
         /waited 0\.2 s for Flux's helm-controller to finish its work on the suspended HelmRelease/,
       );
-    // The run has ended, and the next one has not seen the suspension yet.
+    // The reconciliation has ended, but helm-controller has not yet observed the suspension.
     setReleaseStatus(fixture, RELEASE_READY, 1);
     await assert.rejects(fixture.runAs(pause), /to finish its work on the suspended HelmRelease/);
     setReleaseStatus(fixture, RELEASE_READY, 2);
     assert.equal((await fixture.runAs(pause)).result, "already-done");
   });
 
-  it("does not wait for what a suspended HelmRelease says of its last run: nobody takes that back (hazard I1)", async () => {
-    // A flip whose chart could not be had, or a helm-controller that was killed in the middle of it.
+  it("does not wait for a stale Reconciling condition of a suspended HelmRelease, which nobody will clear (I1)", async () => {
+    // This remains after a flip whose chart could not be fetched, or during which helm-controller was killed.
     const fixture = new StepFixture("rollback-begin").release(RAFT_VALUES, true).rendered("file");
     await noServer(annotated(fixture, valuesRecord(fluxRelease({ spec: { values: OLD_VALUES } })))).wrote(
       "flip",
@@ -251,7 +256,7 @@ describe("the pause is over once nobody is at work any more (hazards I1, F22)", 
     assert.equal((await fixture.runAs(pause)).result, "already-done");
   });
 
-  it("does not hold where helm-controller runs no more: the stopped server would wait for it (hazard I1)", async () => {
+  it("fails if helm-controller is not running, because the stopped server would later have to wait for it (I1)", async () => {
     const fixture = idleFixture();
     const seen = { observedGeneration: 1, conditions: RELEASE_READY };
     const metadata = { ...ownedRelease().metadata, generation: 1 };
@@ -260,7 +265,7 @@ describe("the pause is over once nobody is at work any more (hazards I1, F22)", 
       await assert.rejects(fixture.runAs(pause), /\(is the controller running\?\)/);
   });
 
-  it("goes on when that upgrade ends", async () => {
+  it("ends as soon as the HelmRelease's upgrade has finished", async () => {
     const fixture = idleFixture();
     setReleaseStatus(fixture, UPGRADING, 1);
     Object.assign(fixture.context.input, { podTimeoutSeconds: 4 });
@@ -268,7 +273,7 @@ describe("the pause is over once nobody is at work any more (hazards I1, F22)", 
     assert.equal((await fixture.runAs(pause)).result, "done");
   });
 
-  it("waits for a Job that still runs, by its name, and for none that has ended", async () => {
+  it("waits for a running Job and names it at the timeout, but does not wait for a finished Job", async () => {
     const fixture = idleFixture();
     putJob(fixture, { active: 1 });
     await assert.rejects(
@@ -281,15 +286,15 @@ describe("the pause is over once nobody is at work any more (hazards I1, F22)", 
   });
 });
 
-describe("an admission webhook that turns Flux's remediation on again (hazard F54)", () => {
-  it("is refused by step pause, while the server serves, as often as it is run", async () => {
+describe("an admission webhook that turns Flux's remediation on again (F54)", () => {
+  it("makes step pause refuse on every run, before the server is stopped", async () => {
     const cluster = clusterOf({ remediation: FORCED });
     await refusesToPause(cluster);
     await refusesToPause(cluster);
   });
 
   for (const upgrade of [{ remediation: FORCED }, { crds: "Skip", remediation: FORCED }]) {
-    it(`is told no paused form as the user's own, once it lets go: ${JSON.stringify(upgrade)}`, async () => {
+    it(`does not make the program lose the user's original spec.upgrade ${JSON.stringify(upgrade)} after refused pauses`, async () => {
       const cluster = clusterOf(upgrade);
       await refusesToPause(cluster);
       await refusesToPause(cluster);
@@ -301,7 +306,7 @@ describe("an admission webhook that turns Flux's remediation on again (hazard F5
     });
   }
 
-  it("leaves no disableWait behind where the HelmRelease said nothing of upgrades", async () => {
+  it("does not cause disableWait to be left behind if the HelmRelease had no spec.upgrade", async () => {
     const cluster = clusterOf(undefined);
     await refusesToPause(cluster);
     cluster.policy = false;
@@ -310,7 +315,7 @@ describe("an admission webhook that turns Flux's remediation on again (hazard F5
     assert.deepEqual(upgradeOf(cluster), { remediation: FORCED });
   });
 
-  it("is no change by somebody else for step resume, where it acts again after the pause", async () => {
+  it("does not make step resume refuse if the webhook changes the HelmRelease during the pause", async () => {
     const cluster = clusterOf({ remediation: FORCED });
     cluster.policy = false;
     await cluster.fixture.runAs(pause);

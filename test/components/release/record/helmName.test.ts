@@ -15,7 +15,7 @@ const NS = "openbao";
 const SETS = `/apis/apps/v1/namespaces/${NS}/statefulsets`;
 const RELEASES = `/apis/helm.toolkit.fluxcd.io/v2/namespaces/${NS}/helmreleases`;
 
-/** Helm's own release "vault", whose StatefulSet has the name that the chart makes of it. */
+/** A plain Helm release "vault", whose StatefulSet has the name that the chart derives from it. */
 function byHelm(statefulSet: string, values: object = {}): FakeKube {
   const secret = releaseSecret({ revision: 1, values });
   const labels = { ...secret.metadata!.labels, name: "vault" };
@@ -29,7 +29,7 @@ function byHelm(statefulSet: string, values: object = {}): FakeKube {
     });
 }
 
-describe("a release and a StatefulSet of different names", () => {
+describe("a Helm release and its StatefulSet with different names", () => {
   const cases: [values: object, statefulSet: string][] = [
     [{}, "vault-openbao"],
     [{ fullnameOverride: "bao" }, "bao"],
@@ -37,7 +37,7 @@ describe("a release and a StatefulSet of different names", () => {
   ];
   for (const [values, statefulSet] of cases)
     for (const release of ["vault", statefulSet])
-      it(`are both found for ${JSON.stringify(values)} and release ${release}`, async () => {
+      it(`are both found with the values ${JSON.stringify(values)} if the config's release is ${release}`, async () => {
         const kube = byHelm(statefulSet, values);
         const named = await renderedName(kube, { namespace: NS, release, delivery: "helm" });
         const helmRelease = await locateRelease(kube, named);
@@ -47,7 +47,7 @@ describe("a release and a StatefulSet of different names", () => {
         assert.deepEqual(upgradeArgs(name, "/chart", []).slice(0, 2), ["upgrade", "vault"]);
       });
 
-  it("are found by the HelmRelease, too", async () => {
+  it("are both found through the HelmRelease with Flux", async () => {
     const flux = { "helm.toolkit.fluxcd.io/name": "vault", "helm.toolkit.fluxcd.io/namespace": NS };
     const kube = new FakeKube()
       .put(`${RELEASES}/vault`, { metadata: { name: "vault", namespace: NS }, spec: { values: {} } })
@@ -57,7 +57,7 @@ describe("a release and a StatefulSet of different names", () => {
     assert.deepEqual(await locateRelease(kube, named), { namespace: NS, name: "vault" });
   });
 
-  it("are found where another tool applies the chart, with Helm's record if there is one", async () => {
+  it("are both found with delivery external, together with Helm's release record", async () => {
     const kube = byHelm("vault-openbao").put(`/api/v1/namespaces/${NS}/configmaps/vault-openbao-config`, {});
     const named = await renderedName(kube, { namespace: NS, release: "vault", delivery: "external" });
     assert.equal(named.release, "vault-openbao");
@@ -67,7 +67,7 @@ describe("a release and a StatefulSet of different names", () => {
   });
 
   for (const delivery of ["flux", "external"] as const)
-    it(`are found by Helm's record where the config says delivery ${delivery}`, async () => {
+    it(`are found through Helm's release record even if the config says delivery ${delivery}`, async () => {
       const kube = byHelm("bao", { fullnameOverride: "bao" });
       const { release } = await renderedName(kube, { namespace: NS, release: "vault", delivery });
       assert.equal(release, "bao");
@@ -75,12 +75,12 @@ describe("a release and a StatefulSet of different names", () => {
       assert.deepEqual(seen, { helm: "revision 1, deployed" });
     });
 
-  it("leave a name alone that leads nowhere: the gate says what is missing", async () => {
+  it("are not guessed if neither exists, so that the gate reports the configured name as missing", async () => {
     const name = { namespace: NS, release: "vault" };
     assert.equal(await renderedName(new FakeKube(), name), name);
   });
 
-  it("have pods that the policy for Raft selects by their own labels, and the usual ones need none", async () => {
+  it("get a Raft network policy that selects the pods by their actual labels", async () => {
     const fixture = standaloneFixture();
     assert.equal(unusualLabels(await fixture.readState(), "openbao"), undefined);
     const labels = { "app.kubernetes.io/name": "secrets", "app.kubernetes.io/instance": "vault" };

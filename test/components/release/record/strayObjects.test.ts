@@ -34,15 +34,15 @@ async function afterFailedUpgrade(values: object = RAFT_VALUES) {
   return { kube: fixture.kube, context, said: fixture.said, removed };
 }
 
-describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
-  it("are removed by the rollback, unless the release still has them or Helm has not made them", async () => {
+describe("objects that a failed upgrade to Raft has left behind (F54)", () => {
+  it("are removed by the rollback, unless the release still has them or Helm did not create them", async () => {
     const { context, removed } = await afterFailedUpgrade();
     await removeStrayObjects(context);
     await removeStrayObjects(context);
     assert.deepEqual(removed(), [`${SERVICES}/openbao-active`, BUDGET]);
   });
 
-  it("include fields, such as the label by which the UI's Service looks for a leader", async () => {
+  it("include leftover fields, so the rollback removes the leader label from a Service's selector", async () => {
     const { kube, context } = await afterFailedUpgrade();
     await removeStrayObjects(context);
     const patches = kube.writes
@@ -51,13 +51,13 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
     assert.deepEqual(patches, [[`${SERVICES}/openbao`, { spec: { selector: { "openbao-active": null } } }]]);
   });
 
-  it("do not include those of a failed upgrade of the user's own", async () => {
+  it("do not include the objects of a failed upgrade that was the user's own", async () => {
     const { context, removed } = await afterFailedUpgrade(STANDALONE);
     await removeStrayObjects(context);
     assert.deepEqual(removed(), []);
   });
 
-  it("are named with the command where this user may not remove them", async () => {
+  it("are listed with a kubectl delete command if the user may not remove them", async () => {
     const { kube, context, said } = await afterFailedUpgrade();
     kube.fail("remove", BUDGET, 403);
     await removeStrayObjects(context);
@@ -67,7 +67,7 @@ describe("objects that a failed upgrade to Raft has left (hazard F54)", () => {
     );
   });
 
-  it("stay once the run has lost its Lease (F9)", async () => {
+  it("are not removed once the run has lost its Lease (F9)", async () => {
     const { context, removed } = await afterFailedUpgrade();
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("lost")) };
     await assert.rejects(removeStrayObjects(underLease(context, fence)), /lost/);

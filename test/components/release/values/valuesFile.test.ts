@@ -5,8 +5,8 @@ import { writeValuesFile } from "../../../../components/release/values/valuesFil
 import { GitFolder } from "../../local/gitFolder";
 import { ONLY_FOR_MIGRATED_SERVERS } from "../../../../components/chart/modes";
 
-describe("the values file", () => {
-  it("begins with the warning about other servers, as a comment", () => {
+describe("the values file that the program writes for the user", () => {
+  it("begins with a comment that warns against using it for servers that are not migrated", () => {
     const file = new GitFolder().at("values.yaml");
     writeValuesFile(file, "server: {}\n");
     assert.equal(readFileSync(file, "utf8"), `# ${ONLY_FOR_MIGRATED_SERVERS}\nserver: {}\n`);

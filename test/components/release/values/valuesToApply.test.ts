@@ -31,7 +31,7 @@ async function said(fixture: ExternalFixture, values: object = THREE, valuesFile
 }
 
 describe("the Helm values that the user is asked to apply", () => {
-  it("start at server if OpenBao's chart is installed directly", async () => {
+  it("have server as their top-level key if OpenBao's chart is installed directly", async () => {
     assert.match(await said(await renderedFrom({ chart: "bao" })), /:\n {2}server:\n {4}ha:/);
   });
 
@@ -41,12 +41,12 @@ describe("the Helm values that the user is asked to apply", () => {
     assert.doesNotMatch(text, /leave out/);
   });
 
-  it("come with a condition if the chart in Git may be a copy of OpenBao's", async () => {
+  it("come with advice to leave out the dependency's key if the chart in Git may be a copy of OpenBao's", async () => {
     const text = await said(await renderedFrom({ path: "charts/openbao" }));
     assert.match(text, /\n {2}bao:\n {4}server:[^]*leave out the key "bao"/);
   });
 
-  it("are below the name in Helm's release record, if the tool keeps one", async () => {
+  it("are below the dependency's name from Helm's release record, if the tool keeps such a record", async () => {
     const fixture = await new ExternalFixture("ask-replicas").paused();
     const manifest =
       "# Source: platform/charts/vault/templates/a.yaml\nkind: StatefulSet\nmetadata:\n  name: openbao\n";
@@ -54,14 +54,14 @@ describe("the Helm values that the user is asked to apply", () => {
     assert.match(await said(fixture), /\n {2}vault:\n {4}server:/);
   });
 
-  it("name the key above them if a credential keeps them off the screen", async () => {
+  it("are not printed if they contain a credential, but the message still names the key that they belong below", async () => {
     const values = raftLayer(`${RAFT}\nseal "transit" { token = "s.hidden" }`, "external");
     const text = await said(await renderedFrom({ chart: "platform" }), values);
     assert.match(text, /below the key "bao"/);
     assert.doesNotMatch(text, /s\.hidden/);
   });
 
-  it("go to valuesFile together with the values for Raft, so that the file is never a part of them", async () => {
+  it("are merged with the Raft values in valuesFile, so that this private file is always complete", async () => {
     const valuesFile = join(tempFolder("values"), "values.yaml");
     assert.match(await said(await renderedFrom({ chart: "platform" }), THREE, valuesFile), /values\.yaml/);
     assert.deepEqual(parse(readFileSync(valuesFile, "utf8")), {
@@ -70,7 +70,7 @@ describe("the Helm values that the user is asked to apply", () => {
     assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
   });
 
-  it("come with one warning about other servers, if they have the server config for Raft", async () => {
+  it("come with exactly one warning about other servers if they contain the Raft config, and otherwise with none", async () => {
     const warnings = async (values: object): Promise<number> =>
       (await said(await renderedFrom({ chart: "bao" }), values)).split(ONLY_FOR_MIGRATED_SERVERS).length - 1;
     const ofHarden = { server: { ha: { raft: { config: `${RAFT}\nseal "static" {}` } } } };
@@ -80,13 +80,13 @@ describe("the Helm values that the user is asked to apply", () => {
     );
   });
 
-  it("do not go to valuesFile if they are to be removed", async () => {
+  it("are not written to valuesFile if the user is asked to remove them", async () => {
     const valuesFile = join(tempFolder("values"), "values.yaml");
     await showValues((await renderedFrom({ chart: "bao" })).context, "", "undo", THREE, valuesFile);
     assert.equal(existsSync(valuesFile), false);
   });
 
-  it("need a commit with Argo CD, and a sync by hand only if the automatic sync is off", async () => {
+  it("come with advice to commit them with Argo CD, and to sync by hand only if automatic sync is off", async () => {
     assert.doesNotMatch(await said(await renderedFrom({ chart: "bao" })), /sync it yourself/);
     assert.match(await said(await renderedFrom({ chart: "bao" }, {})), /commit[^]*sync it yourself/);
   });

@@ -25,8 +25,8 @@ function findings(git: object, more: object = { delivery: "helm" }): string[] {
   return result.ok ? [] : result.findings.map(({ key, expected }) => `${key}: ${expected}`);
 }
 
-describe("the config of delivery helm", () => {
-  it("wants the file of values, and nothing of Flux's", () => {
+describe("the config keys for the delivery", () => {
+  it("require git.values, and refuse Flux's keys, with delivery helm", () => {
     assert.deepEqual(findings({ values: FILE }), []);
     assert.deepEqual(findings({ helmRelease: "a", variables: "b" }), [
       "openbao-migration:git.values: the file that contains the Helm values, because delivery is helm",
@@ -35,7 +35,7 @@ describe("the config of delivery helm", () => {
     ]);
   });
 
-  it("leaves Flux's as it was: the HelmRelease's file is needed, and a file of values is a mistake", () => {
+  it("require git.helmRelease, and refuse git.values, with delivery flux", () => {
     assert.deepEqual(findings({ helmRelease: "a" }, {}), []);
     assert.deepEqual(findings({ values: FILE }, {}), [
       "openbao-migration:git.helmRelease: the file that contains the HelmRelease",
@@ -43,7 +43,7 @@ describe("the config of delivery helm", () => {
     ]);
   });
 
-  it("takes no other word, in the rehearsal neither", () => {
+  it("refuse an unknown delivery, as does the rehearsal's option --delivery", () => {
     assert.match(findings({ values: FILE }, { delivery: "argo" }).join(), /delivery/);
     assert.throws(
       () => parseOptions(["--delivery", "argo"]),
@@ -53,18 +53,18 @@ describe("the config of delivery helm", () => {
   });
 });
 
-describe("a file of Helm values at land", () => {
+describe("a plain Helm values file in stage land", () => {
   const before = helmValuesText();
   const after = helmReleaseEdit(before, about);
 
-  it("is the HelmRelease's values, as the rehearsal makes it", () => {
+  it("starts, in the rehearsal, with the same values as the rehearsal's HelmRelease", () => {
     const release = platformObjects().find(({ kind }) => kind === "HelmRelease") as unknown as {
       spec: { values: object };
     };
     assert.deepEqual(parse(before), release.spec.values);
   });
 
-  it("says Raft with the number of nodes, and keeps every comment and line besides the old server config", () => {
+  it("gets Raft and the replica count, and keeps every comment and line except the old server config", () => {
     const values = renderValues(after, files, {});
     assert.equal(wantsRaft({ values }), true);
     assert.equal((values["server"] as { ha: { replicas: number } }).ha.replicas, 3);
@@ -79,24 +79,24 @@ describe("a file of Helm values at land", () => {
     assert.match(after, /standalone:\n {4}enabled: false/);
   });
 
-  it("is left alone the second time", () => {
+  it("is not changed by a second edit", () => {
     assert.equal(helmReleaseEdit(after, about), after);
   });
 
-  it("takes ${...} as it stands: Helm substitutes nothing", () => {
+  it("is read without substituting ${...}, because Helm substitutes no variables", () => {
     assert.deepEqual(renderValues("a: ${b}\n", files, { b: "c" }), { a: "${b}" });
   });
 
   for (const [what, text] of [
     ["two documents", "a: 1\n---\nb: 2\n"],
-    ["no map", "- a\n"],
+    ["a list instead of a map", "- a\n"],
     ["no server config", "server: {}\n"],
   ] as const)
-    it(`is refused with ${what}, by its name (F69)`, () => {
+    it(`is refused, with the file's name, if it has ${what} (F69)`, () => {
       assert.throws(() => helmReleaseEdit(text, about), /values\.yaml/);
     });
 
-  it("is what the pull request speaks of, not Flux", () => {
+  it("leads to a pull request text that speaks of the next Helm upgrade, and not of Flux", () => {
     const request = {
       release: "openbao",
       namespace: "openbao",
@@ -112,23 +112,23 @@ describe("a file of Helm values at land", () => {
   });
 });
 
-describe("what Helm would do again", () => {
+describe("delivery helm", () => {
   const object = (name: string, data: string) =>
     `---\n# Source: x\nkind: ConfigMap\nmetadata:\n  name: ${name}\ndata: ${data}\n`;
 
-  it("is told by object, without its text", () => {
+  it("lists the objects that differ between two manifests by kind and name, without their content", () => {
     const before = object("a", "one") + object("b", "secret");
     assert.deepEqual(changedObjects(before, before), []);
     assert.deepEqual(changedObjects(before, object("a", "one") + object("b", "other")), ["ConfigMap/b"]);
     assert.deepEqual(changedObjects(before, object("a", "one")), ["ConfigMap/b"]);
   });
 
-  it("needs a Helm that puts labels on a revision", () => {
+  it("requires Helm 3.13 or later, which can put labels on a revision", () => {
     const versions = ["v3.12.9", "v3.13.0", "v3.19.5+g1", "v4.0.0", "nonsense"];
     assert.deepEqual(versions.map(isRecent), [false, true, true, true, false]);
   });
 
-  it("does not write a recorded file outside the chart's folder (F56)", async () => {
+  it("refuses to write a file of the recorded chart outside the chart's folder (F56)", async () => {
     const chart = { metadata: { name: "x" }, files: [{ name: "../../escape", data: "" }] };
     await assert.rejects(
       withChart(chart, () => Promise.resolve()),

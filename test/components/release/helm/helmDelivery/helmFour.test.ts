@@ -10,7 +10,7 @@ import { HelmFixture, STANDALONE } from "../../../../support/fixtures/helmFixtur
 const STATEFUL_SET = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao";
 const TIME = "2026-11-24T08:00:00Z";
 
-describe("a release that Helm 4 has made (hazard F54)", () => {
+describe("a release that Helm 4 may have applied server-side (F54)", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
@@ -21,7 +21,7 @@ describe("a release that Helm 4 has made (hazard F54)", () => {
     ["csa", "v4.2.4", false],
     [undefined, "v4.2.4", false],
   ] as const) {
-    it(`is upgraded ${forced ? "over" : "without a word of"} field conflicts: ${applyMethod ?? "nothing"} recorded, ${version} on PATH`, async () => {
+    it(`is upgraded ${forced ? "with" : "without"} --force-conflicts if its recorded apply method is ${applyMethod ?? "missing"} and Helm is ${version}`, async () => {
       helm.answers({ version });
       const revision = { revision: 4, values: STANDALONE, ...(applyMethod && { applyMethod }) };
       const fixture = (await new HelmFixture("flip", [revision]).carried()).applying(helm, "raft");
@@ -31,7 +31,7 @@ describe("a release that Helm 4 has made (hazard F54)", () => {
     });
   }
 
-  it("can be given another replica count after the move, without --force-conflicts", async () => {
+  it("has Helm as the only owner of spec.replicas after the migration, so that scaling needs no --force-conflicts", async () => {
     const fixture = await new HelmFixture("resume").carried();
     const replicas = [["spec", "replicas"]];
     const ours = { ...managedBy(OUR_MANAGERS.calls, "Update", TIME, replicas), subresource: "scale" };

@@ -15,12 +15,12 @@ async function overwritten(): Promise<HelmFixture> {
     .has({ revision: 5, values: { ...STANDALONE, ui: { enabled: true } } });
 }
 
-describe("the repair of a plain Helm release that has got its old values", () => {
+describe("the repair of a plain Helm release that somebody has upgraded with the old values", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
 
-  it("applies the values for Raft on top of the other upgrade, and ends paused", async () => {
+  it("applies the Raft values on top of that upgrade's values, and restores the pause", async () => {
     const fixture = await overwritten();
     assert.notEqual(await pauseBroken(fixture.context), undefined);
     assert.equal(await helmDelivery.reclaim(fixture.context, true), true);
@@ -30,7 +30,7 @@ describe("the repair of a plain Helm release that has got its old values", () =>
     assert.equal(await pauseBroken(fixture.context), undefined);
   });
 
-  it("changes nothing without the Lease", async () => {
+  it("changes nothing if the Lease is lost", async () => {
     const fixture = await overwritten();
     const pause = structuredClone(fixture.kube.peek(pauseSecretPath("openbao")));
     const lease = { ...fixture.context.lease, assertHeld: () => Promise.reject(new Error("lost")) };

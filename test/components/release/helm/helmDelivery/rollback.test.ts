@@ -10,12 +10,12 @@ const RAFT = {
   server: { ...STANDALONE.server, ...(raftLayer('storage "raft" {}', "helm")["server"] as object) },
 };
 
-describe("a rollback with Helm after an upgrade that was cut off", () => {
+describe("a rollback with Helm after an interrupted upgrade", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
 
-  it("upgrades again where the ConfigMap came, and Helm's record still says Raft (F54)", async () => {
+  it("upgrades again if the ConfigMap is back on file storage, but Helm's deployed revision still has Raft (F54)", async () => {
     const fixture = await new HelmFixture("rollback-values").carried();
     fixture.has({ revision: 5, values: RAFT, ours: true });
     fixture.has({ revision: 6, values: STANDALONE, status: "failed", ours: true });
@@ -27,7 +27,7 @@ describe("a rollback with Helm after an upgrade that was cut off", () => {
     assert.equal(upgrades(), 1);
   });
 
-  it("begins though Helm was killed: nobody else ends its revision, and the server may be down (F54)", async () => {
+  it("marks the pending revision of this program's killed Helm as failed, instead of waiting for it (F54)", async () => {
     const fixture = await new HelmFixture("rollback-begin").carried();
     fixture.has({ revision: 5, values: RAFT, status: "pending-upgrade", ours: true });
     await pauseAll(fixture.context);

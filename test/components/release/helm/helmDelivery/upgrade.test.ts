@@ -27,12 +27,12 @@ import { printed, prints } from "../../../../support/printed";
 import { PAUSE_SECRET, pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
 import { layerPath } from "../../../../../components/release/values/layers";
 
-describe("delivery by Helm itself", () => {
+describe("delivery helm", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
 
-  it("is paused by a Secret that holds the newest revision and the old values, and nothing of Helm's is written", async () => {
+  it("pauses by recording the newest revision and the old values in its own Secret, without calling Helm", async () => {
     const fixture = new HelmFixture("pause");
     await fixture.runAs(pause);
     const annotations = fixture.kube.peek<{ metadata: { annotations: Record<string, string> } }>(
@@ -45,7 +45,7 @@ describe("delivery by Helm itself", () => {
     assert.equal((await fixture.runAs(pause)).result, "already-done");
   });
 
-  it("flips with the recorded chart and the user's values plus the layer, the values on standard input alone", async () => {
+  it("upgrades with the recorded chart and the user's values plus the Raft values, passed only on standard input", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     assert.equal((await fixture.runAs(flip)).result, "done");
     const [call, ...more] = helm.calls;
@@ -75,7 +75,7 @@ describe("delivery by Helm itself", () => {
     assert.equal(call!.chart["templates/configmap.yaml"], "kind: ConfigMap\n");
   });
 
-  it("holds before Helm is called where the runner's temporary folder cannot be written, and puts no value there (F65)", async () => {
+  it("fails before it calls Helm if the temporary folder is not writable, and never writes values there (F65)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     const before = process.env["TMPDIR"];
     process.env["TMPDIR"] = "/dev/null/none";
@@ -90,7 +90,7 @@ describe("delivery by Helm itself", () => {
     assert.ok(!JSON.stringify(helm.calls[0]!.chart).includes(SECRET_VALUE));
   });
 
-  it("is not sent elsewhere by Helm's own variables (I3)", async () => {
+  it("does not pass HELM_KUBECONTEXT on to Helm, which would send the upgrade to another cluster (I3)", async () => {
     process.env["HELM_KUBECONTEXT"] = "another-cluster";
     try {
       const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
@@ -101,7 +101,7 @@ describe("delivery by Helm itself", () => {
     }
   });
 
-  it("ends by one plain run more after an upgrade whose end was not seen (F2)", async () => {
+  it("finishes step flip in the next run if the result of an upgrade was lost (F2)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     armFailpoint("flip", { [FAILPOINT]: "flip:1:after:lost" });
     await assert.rejects(fixture.runAs(flip), /helm upgrade openbao: failpoint lost.*\[F54\]/);
@@ -110,7 +110,7 @@ describe("delivery by Helm itself", () => {
     assert.match((await fixture.runAs(flip)).result, /done/);
   });
 
-  it("refuses where Helm refuses, without Helm's words, which may quote a rendered value (F54)", async () => {
+  it("refuses if the upgrade fails, without Helm's message, which may quote a secret value (F54)", async () => {
     const stderr = `Error: UPGRADE FAILED: cannot unmarshal "${SECRET_VALUE}" into Go struct field`;
     helm.answers({ code: 1, stderr });
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
@@ -122,8 +122,8 @@ describe("delivery by Helm itself", () => {
     assert.ok(!printed(error).includes(SECRET_VALUE) && !printed(error).includes("UPGRADE FAILED"));
   });
 
-  it("ends a Helm that does not stop, and waits for no plugin that holds its pipes (F54)", async () => {
-    // As a credential plugin of the kubeconfig does, the sleep inherits standard error.
+  it("kills a Helm that ignores SIGTERM, and does not wait for a child process that keeps its pipes open (F54)", async () => {
+    // The sleep inherits standard error, as a kubeconfig's credential plugin does.
     helm.runs("trap '' TERM; sleep 20 & sleep 20");
     const started = Date.now();
     await assert.rejects(runHelm(["version"], undefined, 200, 200), /helm version ended with SIGKILL/);
@@ -136,7 +136,7 @@ describe("delivery by Helm itself", () => {
     assert.deepEqual(helm.calls, []);
   });
 
-  it("marks a revision failed that a killed run of this program left pending, and upgrades again (F54)", async () => {
+  it("marks a revision that a killed run of this program left pending as failed, and upgrades again (F54)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     fixture.has({ revision: 5, status: "pending-upgrade", ours: true });
     assert.equal((await fixture.runAs(flip)).result, "done");
@@ -152,9 +152,9 @@ describe("delivery by Helm itself", () => {
     assert.equal((await fixture.runAs(flip)).result, "done");
   });
 
-  it("lets a pending revision of somebody else be, and refuses (F54)", async () => {
+  it("refuses, and leaves the revision unchanged, if somebody else's revision is pending (F54)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
-    // It was there when the release was paused, as far as the revision tells: only its state is wrong.
+    // The pause has recorded this revision, so the only problem is that it is pending.
     await fixture.kube.mergePatch(pauseSecretPath("openbao"), {
       metadata: { annotations: { [REVISION_ANNOTATION]: "5" } },
     });
@@ -166,10 +166,10 @@ describe("delivery by Helm itself", () => {
 
   for (const [what, labels] of [
     ["by hand", {}],
-    // Helm hands the labels of a revision on to the next one.
-    ["by hand over one of ours", { ours: true }],
+    // Helm copies the labels of a revision to the next one.
+    ["by hand, with the label inherited from this program's revision", { ours: true }],
   ] as const) {
-    it(`holds when somebody upgraded the release in mid-cutover ${what} (F53)`, async () => {
+    it(`refuses, until the user accepts the revision, if somebody has upgraded the release during the cutover ${what} (F53)`, async () => {
       const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
       const foreign = releaseSecret({ revision: 6, values: STANDALONE, ...labels });
       if ("ours" in labels) foreign.metadata!.labels!["openbao-raft-migration"] = "v5";
@@ -179,7 +179,7 @@ describe("delivery by Helm itself", () => {
         prints(/somebody else upgraded.*revision 6.*\[F53\]/, /annotate secret .*revision=6$/),
       );
       assert.deepEqual(helm.calls, []);
-      // A person has looked, and lets it stand.
+      // The user has inspected the revision, and accepts it.
       await fixture.kube.mergePatch(pauseSecretPath("openbao"), {
         metadata: { annotations: { [REVISION_ANNOTATION]: "6" } },
       });
@@ -187,14 +187,14 @@ describe("delivery by Helm itself", () => {
     });
   }
 
-  it("holds when the Secret of the pause is gone in mid-cutover (F53)", async () => {
+  it("refuses to upgrade if the Secret that records the pause was deleted during the cutover (F53)", async () => {
     const fixture = (await new HelmFixture("flip").carried()).applying(helm, "raft");
     fixture.kube.drop(pauseSecretPath("openbao"));
     await assert.rejects(fixture.runAs(flip), /\[(F53|I4)\]/);
     assert.deepEqual(helm.calls, []);
   });
 
-  it("asks for one replica at the flip and for all by the second layer, which starts no other", async () => {
+  it("sets one replica in the cutover and all in stage replicas, but refuses an upgrade that would itself start a new pod", async () => {
     const fixture = await new HelmFixture("apply-replicas").carried();
     assert.equal(wantedReplicas(await fixture.readRelease()), 1);
     fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
@@ -204,14 +204,14 @@ describe("delivery by Helm itself", () => {
     assert.deepEqual(helm.calls, []);
   });
 
-  it("layers count while the release is held, and not after it: a later upgrade of the user's is theirs", async () => {
+  it("adds its own values to the release's only during the pause, so that later upgrades are the user's alone", async () => {
     const fixture = await new HelmFixture("resume").carried();
     assert.equal(wantsRaft(await fixture.readRelease()), true);
     fixture.kube.drop(pauseSecretPath("openbao"));
     assert.equal(wantsRaft(await fixture.readRelease()), false);
   });
 
-  it("gives the release back by removing the Secret, and waits until it is deployed", async () => {
+  it("resumes by deleting the Secret that records the pause, without calling Helm", async () => {
     const fixture = await new HelmFixture("resume").carried();
     fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
@@ -220,7 +220,7 @@ describe("delivery by Helm itself", () => {
     assert.deepEqual(helm.calls, []);
   });
 
-  it("goes back to the values of before, whatever the layers said, and takes the layers away (I1)", async () => {
+  it("restores the values from before the migration in a rollback, and deletes the ConfigMaps with its own values (I1)", async () => {
     const fixture = (await new HelmFixture("rollback-values").carried()).applying(helm, "file");
     fixture.layer("replicas", { server: { ha: { replicas: 3 } } });
     const raft = {
@@ -238,7 +238,7 @@ describe("delivery by Helm itself", () => {
       assert.equal(fixture.kube.peek(layerPath("openbao", layer)), undefined);
   });
 
-  it("goes back to the old server config after an upgrade with the commit of stage land has removed it", async () => {
+  it("restores the old server config in a rollback, even after an upgrade with the commit of stage land has removed it", async () => {
     const fixture = (await new HelmFixture("rollback-values").carried()).applying(helm, "file");
     const standalone = { enabled: true, config: 'storage "file" { path = "/own" }' };
     fixture.has({ revision: 4, values: { server: { standalone } }, status: "superseded" });
@@ -256,7 +256,7 @@ describe("delivery by Helm itself", () => {
     [resume, "land", (fixture: HelmFixture) => fixture.carried()],
     [rollbackValues, "land", (fixture: HelmFixture) => fixture.carried()],
   ] as const) {
-    it(`asks in the gate for the rights that step ${step.id} uses (F59)`, async () => {
+    it(`uses only permissions that the gate checks in step ${step.id} (F59)`, async () => {
       const fixture = (await make(new HelmFixture(step.id))).applying(helm, "raft");
       if (step !== flip) fixture.statefulSet(step === applyReplicas ? 3 : 1);
       fixture.has({ revision: 5, status: "pending-upgrade", ours: true });
