@@ -1,4 +1,5 @@
-// What every piece of advice has to satisfy. It judges by the model's truth, and uses none of the gate's code.
+// The rules that every piece of advice must satisfy. They use the facts of the generated cluster, and none of
+// the gate's code.
 import { commandLine, type Command } from "../../components/config/commands";
 import type { RemedyPart } from "../../components/config/remedy";
 import type { World } from "./fixtures/generatedWorld";
@@ -14,7 +15,7 @@ const RESTART_COMMAND =
   /^kubectl .*(?:delete pod openbao-\d|rollout restart|scale statefulset .*--replicas=[1-9])/;
 const RESTART_SENTENCE = /(?<!not )\b(?:restart|roll|replace|delete) (?:the|its) (?:server|pod)\b/i;
 
-/** The parts that put a fault of the next start right. */
+/** The words of a remedy that repairs each fault which would break the server's next start. */
 const REPAIRS = {
   storage: /(?!)/,
   version: /Set server\.image\.tag to/,
@@ -53,7 +54,7 @@ const COMMAND_IN_SENTENCE =
 const PLACEHOLDER =
   /(?<!THE )\b(?:NAMESPACE|NAME|STACK|RELEASE|POD|CLAIM|CONTEXT|VOLUME|FILE|CHECKOUT|undefined)\b|<release>|\[object /;
 
-/** @param screen all that the user reads */
+/** @param screen the whole text that the user reads */
 export function foreignWords(screen: string, { config }: World): string[] {
   const patterns = [PLACEHOLDER, ...(config["delivery"] === "flux" ? [] : [FLUX_WORDS])];
   const lines = screen.split("\n").filter((line) => patterns.some((pattern) => pattern.test(line)));

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
 /**
- * One file of a script and all that it loads, made once a process: a test that starts the script many times would
- * otherwise pay a second for each. `folder` of the project is where its sources believe to lie.
+ * Bundles a script with its imports, once per process, which saves a second at each start of the script.
+ * @param folder the folder in the project that the bundle gets as `__dirname`
  */
 export function bundledScript(script: string, folder: string): string {
   const known = made.get(script);

@@ -4,12 +4,12 @@ import type { AddressInfo } from "node:net";
 
 const pending: (() => void)[] = [];
 
-/** Has `undo` run when mocha is done with the test file, or with all files if it does not run them in parallel. */
+/** Runs `undo` when mocha has finished the test file, or all files if it does not run them in parallel. */
 export function afterTests(undo: () => void): void {
   pending.push(undo);
 }
 
-/** Mocha's root hook, set in loadTypeScript.cjs. A dry run has no hooks, so the end of the process does it too. */
+/** Mocha's root hook, set in loadTypeScript.cjs. It also runs at exit, because a dry run calls no hooks. */
 export function cleanUp(): void {
   for (const undo of pending.splice(0).reverse()) undo();
 }

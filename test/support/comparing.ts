@@ -7,9 +7,9 @@ import { StepFixture } from "./fixtures/stepContext";
 import { intercepted } from "./fakes/fakeOpenBao";
 
 /**
- * A moved store with a stored inventory, before step compare-verify. It answers as the model does, with a mount "cloud/" of
- * a type that no reader knows.
- * @param change what clients have done since the inventory
+ * Returns the context for step compare-verify: a migrated store with a stored inventory. The servers answer
+ * from `ModelOpenBao`, which has a mount "cloud/" of a type that the inventory does not know.
+ * @param change what clients have changed since the inventory
  */
 export async function comparing(
   change: (content: ModelContent) => void = () => undefined,
@@ -24,7 +24,7 @@ export async function comparing(
   return { context: { ...context, bao }, said };
 }
 
-/** The context's servers, with the model's content. */
+/** Returns the context's servers, with `model` answering all requests for content. */
 export function served(context: AnyContext, model: OpenBao): AnyContext["bao"] {
   const ofNode = /^\/v1\/sys\/(seal-status|health|leader|storage|unseal|step-down)/;
   return intercepted(context, ({ method, path, call }) =>

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** What users get: the pages, and the sources whose messages name pages. */
+/** The files that users get: the manual's pages, and the sources whose messages name pages. */
 const PARTS = /^(?:(?:components|docs|examples|package|rehearsal)\/.*|[^/]+)\.(?:md|ts|cjs|mjs|sh|yaml|hcl)$/;
 const FENCED = /^ *```[\s\S]*?^ *```$/gm;
 
-/** Each page or anchor that a file below `root` names and that is not there, as "FILE: TARGET". */
+/** Returns each missing page or anchor that a file below `root` names, as "FILE: TARGET". */
 export function deadLinks(root: string): string[] {
   return filesOf(root).flatMap((file) => {
     const text = readFileSync(join(root, file), "utf8");
@@ -35,7 +35,7 @@ function exists(root: string, target: string): boolean {
   return anchor === undefined || anchorsOf(readFileSync(join(root, page), "utf8")).includes(anchor);
 }
 
-/** As GitHub makes them from the headings. */
+/** Returns the anchors that GitHub makes from the headings. */
 function anchorsOf(page: string): string[] {
   return [...page.replace(FENCED, "").matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
     heading

@@ -10,7 +10,7 @@ import { configOf } from "./fakes/apiServer";
 
 const PODS = "/api/v1/namespaces/openbao/pods";
 
-/** An API server with one pod of a Job, whose log is whole from the start; counts who asks for what. */
+/** Starts an API server with one Job's pod and its log, and counts the requests. */
 async function apiServer() {
   const asked = { lists: 0, logs: 0 };
   const pod = { metadata: { name: "carry-x" }, status: { phase: "Running" } };
@@ -44,11 +44,11 @@ async function apiServer() {
   };
 }
 
-describe("the copies of the Jobs' logs (leak scan)", () => {
+describe("the leak scan's copying of the Jobs' logs", () => {
   let folder: string;
   beforeEach(() => (folder = tempFolder("job-logs")));
 
-  it("asks once more for the log of a Job that has ended, not until the end of the run", async () => {
+  it("stops requesting a Job's log once the Job has ended, and has the complete log", async () => {
     const api = await apiServer();
     try {
       const logs = followJobLogs(api.kube, "openbao", folder);
@@ -64,7 +64,7 @@ describe("the copies of the Jobs' logs (leak scan)", () => {
     }
   });
 
-  it("reads on where the last stream broke", async () => {
+  it("requests a Job's log again if the stream broke, until it has the complete log", async () => {
     const api = await apiServer();
     try {
       api.end(2);

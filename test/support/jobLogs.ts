@@ -12,9 +12,12 @@ interface Pod extends KubeObject {
   status?: { phase?: string; containerStatuses?: { state?: { waiting?: object } }[] };
 }
 
-/** Copies of the logs of all Jobs of a namespace, also of those that are removed straight after their end. */
+/** Copies the logs of all Jobs in a namespace, including Jobs that are removed right after their end. */
 export interface JobLogs {
-  /** Names of the pods whose logs were copied, and of those of which no line was seen. @throws what broke the copying */
+  /**
+   * Returns the pods whose logs were copied, and those without any line. @throws the error that broke the
+   * copying
+   */
   stop(): Promise<Readonly<Record<"copied" | "missed", readonly string[]>>>;
 }
 
@@ -31,7 +34,7 @@ export function followJobLogs(kube: KubeClient, namespace: string, folder: strin
         const name = pod.metadata?.name ?? "";
         if (!seen.has(name)) writeFileSync(join(folder, `${name}.json`), JSON.stringify(pod));
         seen.add(name);
-        // Else the ended container's log would be asked for four times a second, until the end of the run.
+        // Otherwise, the finished container's log would be requested four times a second until the run ends.
         if (hasEnded(pod)) followed.get(name)?.containerEnded();
         if (followed.has(name) || !hasStarted(pod)) continue;
         const path = `${pods}/${encodeURIComponent(name)}/log`;
@@ -57,7 +60,7 @@ export function followJobLogs(kube: KubeClient, namespace: string, folder: strin
   };
 }
 
-/** The API server may be away for a while: it is a fault that is rehearsed. */
+/** Ignores errors of the API server, because some tests make it unavailable on purpose. */
 async function jobPods(kube: KubeClient, pods: string): Promise<Pod[]> {
   try {
     return await kube.list<Pod>(pods, { labelSelector: "job-name" });

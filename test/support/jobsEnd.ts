@@ -4,7 +4,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import type { FakeKube } from "./fakes/fakeKube";
 import { type StepFixture, JOBS } from "./fixtures/stepContext";
 
-/** The pod of the Job of that name, as its controller labels it, whose script has ended so. */
+/** Stores the pod of the named Job, with its controller's labels and this state of termination. */
 export function podOfJob(kube: FakeKube, name: string, terminated: object): void {
   const uid = kube.peek<KubeObject>(`${JOBS}/${name}`)?.metadata?.uid ?? "";
   kube.put(`/api/v1/namespaces/openbao/pods/${name}-x`, {
@@ -19,7 +19,7 @@ export function jobPassesDeadline(kube: FakeKube, name: string): void {
   kube.put(`${JOBS}/${name}`, { ...kube.peek<KubeObject>(`${JOBS}/${name}`), status: { conditions } });
 }
 
-/** A file beside the Job's script, as the pod has it at /job. */
+/** Returns a file that the Job's pod has in /job, beside the script. */
 export function fileOfJob(job: V1Job | undefined, name: string): string | undefined {
   return job?.spec?.template.metadata?.annotations?.[`openbao-raft-migration/${name}`];
 }
@@ -35,7 +35,7 @@ export function jobsEnd(fixture: StepFixture, exitCode: number, message?: object
 
 type JobEnd = readonly [exitCode: number, message?: object | undefined];
 
-/** The Jobs of that name end in these ways, one after the other. */
+/** Makes successive Jobs of that name end with these results, in turn. */
 export function jobsEndInTurn(fixture: StepFixture, name: string, ...ends: JobEnd[]): StepFixture {
   fixture.kube.onWrite(({ verb, path, body }) => {
     if (verb !== "create" || path !== JOBS || (body as KubeObject).metadata?.name !== name) return;

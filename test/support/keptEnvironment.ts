@@ -1,4 +1,4 @@
-/** Lets the tests of a suite change these environment variables: after each one they are what they were. */
+/** Restores these environment variables after each test of the enclosing suite. */
 export function keepEnvironment(...names: readonly string[]): void {
   let before: NodeJS.ProcessEnv = {};
   beforeEach(() => void (before = { ...process.env }));

@@ -2,10 +2,13 @@ import { cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { JobScript, ScriptRun } from "./jobScript";
 
-/** What a Job's script changes a volume with. */
+/** The tools with which a Job's script changes a volume. */
 const CHANGING = ["cp", "ln", "mkdir", "mv", "rm", "rmdir"];
 
-/** Runs a Job's script, and keeps the volume as a kill would leave it, before and after each change of its tools. */
+/**
+ * Runs a Job's script, and saves the volume before and after each change, as a kill at that moment would
+ * leave it.
+ */
 export function keepStates(script: JobScript, bao: string): ScriptRun & { states: readonly string[] } {
   const folder = join(script.dir, "states");
   rmSync(folder, { recursive: true, force: true });
@@ -25,7 +28,7 @@ keep`;
   return { ...run, states: distinct(kept.map((name) => join(folder, name))) };
 }
 
-/** Two changes on end leave one state between them. */
+/** Removes duplicate states, such as those after one change and before the next. */
 export function distinct(folders: readonly string[]): string[] {
   const text = (folder: string) => JSON.stringify([filesOf(folder), foldersOf(folder)]);
   return [...new Map(folders.map((folder) => [text(folder), folder])).values()];
@@ -44,7 +47,7 @@ function foldersOf(folder: string): string[] {
     .map((one) => join(one.parentPath, one.name).slice(folder.length));
 }
 
-/** Path -> text of every file below the folder; how long a copy took is left out. */
+/** Returns the text of every file below the folder by its path, without the recorded duration of a copy. */
 export function filesOf(folder: string): Record<string, string> {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const paths = files.map((file) => join(file.parentPath, file.name)).sort();

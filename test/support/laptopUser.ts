@@ -56,7 +56,7 @@ export function laptopUser(config: KubeConfig, task: "rehearses" | "migrates" = 
   if (task === "rehearses") run("cp", "-L", join(newestTools()[0]!, "helm"), toolPath("kubectl"), bin);
   else installStandIn(join(plugin, "../resource-command-v1.2.1/pulumi-resource-command"));
   installPackage(project);
-  // Copies, because these may lie in root's home.
+  // These are copied, because the originals may be in root's home folder.
   run("cp", "-L", toolPath("pulumi-resource-kubernetes"), plugin);
   run("cp", "-L", process.execPath, ...["pulumi", "pulumi-language-nodejs"].map(toolPath), bin);
   run("cp", "-a", dirname(dirname(realpathSync(executablesOnPath("npm")[0]!))), join(root, "npm"));

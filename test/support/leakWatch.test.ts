@@ -25,7 +25,7 @@ const KEYS = {
   runner: "PRIVATE KEY of the runner",
   value: "canary-kv1-23ab",
 };
-/** What a run on a cluster always shows. */
+/** The programs that every run on a cluster starts. */
 const PROGRAMS = ["pulumi up", "launch.mjs", "bao server"];
 
 needs("Linux").describe("the leak scan that every cluster test ends with", () => {
@@ -48,7 +48,7 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
       metadata: { name: "carry-x", labels: { "job-name": "carry" } },
       status: { phase: "Succeeded" },
     });
-    // The second answer says that the pod is gone: its log was read to the end.
+    // The second answer says that the pod is gone, which ends the reading of its log.
     let asked = 0;
     server = createServer((_, response) => void response.writeHead(asked++ === 0 ? 200 : 404).end(jobLog));
     const port = await listen(server);
@@ -80,14 +80,15 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
     kube.put(`/api/v1/namespaces/${namespace}/secrets/${name}`, { metadata: { name }, data });
   }
 
-  /** A run with one process, which ends when the watch does. */
+  /** Watches a run with one process, and returns the scan's findings. */
   async function run(during: () => void, args: readonly string[] = PROGRAMS, env: NodeJS.ProcessEnv = {}) {
     const { PULUMI_DEBUG_GRPC: messages = "", TMPDIR: tmp = "" } = loudEnv(watched());
     child = spawn("sh", ["-c", "echo; read never", ...args], {
       stdio: ["pipe", "pipe", "inherit"],
       env: { ...process.env, ...env },
     });
-    // Right after its exec a process shows no arguments yet. And what other tests have left running is not this run's.
+    // A process shows no arguments right after its exec. Only this child is watched, because other tests may
+    // have left processes.
     await once(child.stdout!, "data");
     const watch = await watchLeaks(kube, watched(), child.pid);
     write(messages, "{}");
@@ -142,12 +143,12 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
     assert.deepEqual(found.sort(), places.map((place) => `a secret leaked into ${place}`).sort());
   });
 
-  it("finds nothing in a clean run, and removes what it kept", async () => {
+  it("finds nothing in a clean run, and then removes its copies of the logs", async () => {
     assert.deepEqual(await run(() => write(join(watched(), "tmp/harmless"), "no secret")), []);
     assert.equal(existsSync(watched()), false);
   });
 
-  it("does not blame a run for Pulumi's log of an earlier one", async () => {
+  it("ignores a secret in Pulumi's log of an earlier run", async () => {
     utimesSync(write(join(pulumiHome(), "logs/earlier.log"), KEYS.value), 1, 1);
     assert.deepEqual(await run(() => undefined), []);
   });
@@ -158,14 +159,14 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
     ["openbao-raft-carry-x7k2p", 1],
     ["a-runner", 1],
   ] as const)
-    it(`takes the token of a transit seal in the environment of ${host} for ${leaks === 0 ? "its place" : "a leak"}`, async () => {
+    it(`${leaks === 0 ? "accepts" : "reports as a leak"} the token of a transit seal in the environment of a process on ${host}`, async () => {
       secret("openbao", "openbao-seal", { "seal-token": KEYS.client });
       const env = { VAULT_TRANSIT_SEAL_TOKEN: KEYS.client, HOSTNAME: host };
       const found = await run(() => undefined, PROGRAMS, env);
       assert.equal(found.length, leaks, found.join("; "));
     });
 
-  it("says of what it saw nothing: that proves nothing", async () => {
+  it("reports each kind of process or log of which it saw nothing, because such a scan proves nothing", async () => {
     kube.drop("/api/v1/namespaces/openbao/pods/carry-x");
     const found = await run(() => rmSync(join(watched(), "tmp"), { recursive: true }), ["bao server"]);
     assert.deepEqual(found, [
@@ -177,7 +178,7 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
     ]);
   });
 
-  it("refuses to look for nothing, where the source has no key", async () => {
+  it("refuses to start if the source server's Secrets contain no key to search for", async () => {
     secret("openbao", "openbao-unseal", { "unseal-key": "REPLACE_AFTER_INIT", "root-token": "" });
     await assert.rejects(
       run(() => undefined),

@@ -8,21 +8,23 @@ import { type ProcessText, leakedPlaces } from "../../rehearsal/claims/leaks/lea
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { readStoredKeys } from "../../rehearsal/claims/leaks/knownKeys";
 
-/** Processes that every run has: a watch that did not see one of them would have missed all of its kind. */
+/** Every run has these processes. If the watch did not see one of them, it cannot have seen a leak there. */
 const ALWAYS_SEEN = ["pulumi up", "launch.mjs", "bao server"];
 
 export interface LeakWatch {
   /**
-   * Ends the watch. What it kept is removed when all is well.
+   * Ends the watch, and removes its copies unless there is a finding.
    * @param runDir the run's own folder
-   * @returns in words, each place that a secret leaked into, and each kind of place of which nothing was seen
+   * @returns a message for each place with a leaked secret, and for each kind of place of which nothing was
+   * seen
    */
   stop(runDir: string): Promise<string[]>;
 }
 
 /**
- * The environment of a Pulumi run that is to leave all it says in `folder`: its temporary files, and among them the logs of the
- * CLI and of its plugins at the highest verbosity, and each message between them. Its output stays as it is.
+ * Returns the environment that makes Pulumi write everything to `folder`: its temporary files, the most
+ * verbose logs of the CLI and its plugins, and each message between them. Pulumi's own output does not
+ * change.
  */
 export function loudEnv(folder: string): NodeJS.ProcessEnv {
   const tmp = tmpOf(folder);
@@ -61,7 +63,7 @@ export async function watchLeaks(kube: KubeClient, folder: string, root = proces
   };
 }
 
-/** A watch that saw nothing proves nothing. */
+/** Reports the kinds of place of which nothing was seen, because the scan proves nothing about them. */
 function unseen(folder: string, words: readonly ProcessText[], jobs: readonly string[]): string[] {
   const messages = messagesOf(folder);
   const logs = existsSync(tmpOf(folder)) ? readdirSync(tmpOf(folder)) : [];

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
 /**
- * Gives a copy of the project the packages of this checkout, but not its cache. Each copy removes the other's bundles from a
- * shared cache, also while a step of another test is about to load one.
+ * Links this checkout's packages into a copy of the project, but not its cache. With a shared cache, each
+ * copy would remove the other's bundles, even while another test's step is about to load one.
  */
 export function linkPackages(project: string): void {
   const [from, to] = [join(PROJECT_ROOT, "node_modules"), join(project, "node_modules")];

@@ -1,5 +1,6 @@
-// For mocha: a source file is compiled once for each of its states, and node_modules are left to Node. tsx looks at each
-// of their 1,100 files as well, in each worker: 6 s of a core instead of 2, and a larger process, which takes longer to fork.
+// Mocha's loader for TypeScript. It compiles each version of a source file once, and leaves node_modules to
+// Node. tsx would also examine those 1,100 files in each worker, which takes 6 s of CPU instead of 2, and
+// makes the process slower to fork.
 const { createHash } = require("node:crypto");
 const { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
 const Module = require("node:module");
@@ -9,7 +10,7 @@ const { version } = require("esbuild/package.json");
 const root = join(__dirname, "../..");
 const folder = join(root, "node_modules/.cache/test-sources");
 const sha256 = (text) => createHash("sha256").update(text).digest("hex");
-/** What compiles: esbuild, and the settings below. */
+/** A digest of esbuild's version and of the settings in this file. */
 const compiler = sha256(`${version}\0${readFileSync(__filename, "utf8")}`);
 
 mkdirSync(folder, { recursive: true });
@@ -23,7 +24,10 @@ let libraryFile;
 Module._resolveFilename = (request, ...rest) =>
   request === LIBRARY ? (libraryFile ??= bundledLibrary()) : resolveFilename.call(Module, request, ...rest);
 
-/** Begins with what it was made of, on the line of the first statement: lines stay what they are in the source. */
+/**
+ * Returns the compiled file. Its first line begins with a digest of the source, so that no line number
+ * changes.
+ */
 function compiled(filename) {
   const source = readFileSync(filename, "utf8");
   const path = join(folder, `${sha256(relative(root, filename))}.js`);
@@ -35,7 +39,7 @@ function compiled(filename) {
     format: "cjs",
     platform: "node",
     target: "node20",
-    // What a test imports late has no extension either.
+    // Dynamic imports become `require`, because their paths have no file extension either.
     supported: { "dynamic-import": false },
     // As tsc would: TypeScript that is compiled to CommonJS is strict.
     tsconfigRaw: { compilerOptions: { alwaysStrict: true } },
@@ -89,7 +93,8 @@ exports.mochaGlobalSetup = function () {
   if (this.isParallelMode()) bundledLibrary();
 };
 
-// Every mocha config requires this file, so the one root hook is exported here. It may take as long as the disk needs.
+// Every mocha config requires this file, so the root hook is exported here. It has no timeout, because a disk
+// can be slow.
 const { cleanUp } = require("./cleanUp.ts");
 exports.mochaHooks = {
   afterAll() {

@@ -1,17 +1,17 @@
-/** Public keys of nobody, made for the tests, in the form that the config takes. */
+/** Public keys that were made for the tests, in the form that the config takes. */
 export const PGP = {
-  /** Can encrypt, and never ends. */
+  /** Can encrypt, and never expires. */
   alice:
     "mDMEayougRYJKwYBBAHaRw8BAQdAwJBhIyYYS7hpK9JAZkpH4+zgroA7ouQqI6Pf4i2DPii0GUFsaWNlIDxhbGljZUBleGFtcGxlLmNvbT6IkAQTFggAOBYhBP4sf44GnhXbrcrUu6PdYspbUEmlBQJrKi6BAhsDBQsJCAcCBhUKCQgLAgQWAgMBAh4BAheAAAoJEKPdYspbUEmlsykBAOg+l77XzPQ1AIhVhtlK+jX+WUCdonii2sw6N4VWOyZ9AQCUJe7zCIojUIcCInfyylAhSUGTphtanj0K+P1U84xDBbg4BGsqLoESCisGAQQBl1UBBQEBB0Cbf1rCzoFZQEjiyIgqtaR1vXXj4JxQrK8UOAj0p5gscQMBCAeIeAQYFggAIBYhBP4sf44GnhXbrcrUu6PdYspbUEmlBQJrKi6BAhsMAAoJEKPdYspbUEml44UA/0BPZM44LUfaox8OP43RFuCtabuFjO2D26VIEiRA1iKqAP4/JDPnj/6xgCx/q9E80aCUExPp3RqoAj5HLEP+WYqTDg==",
-  /** The same. */
+  /** Can encrypt, and never expires. */
   bob: "mDMEayougRYJKwYBBAHaRw8BAQdAIp1HDK6w9BGrrtp9/bY5EhaJiXfpeFAon1ZW7KHP3Qa0FUJvYiA8Ym9iQGV4YW1wbGUuY29tPoiQBBMWCAA4FiEEjeVyEbozAvhu0U7TcyfUQjUYVfAFAmsqLoECGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQcyfUQjUYVfAaAwD+Ms7VmMhDJYBISgYpzDjBdaH0k0cWOgimhcAfuTT2RVwA/R8Q4KbrxEEcxfg7+z0N6OaUm6p0x6IoUR+U3E3j024IuDgEayougRIKKwYBBAGXVQEFAQEHQJkbwGmCShwUMkQ7N2bxvUv7WqbM+0f/NbN3XBs7qKdAAwEIB4h4BBgWCAAgFiEEjeVyEbozAvhu0U7TcyfUQjUYVfAFAmsqLoECGwwACgkQcyfUQjUYVfBzQAEAuaS+GGg/TF3A9j+v7pZK0+M7D84WBUFOBVDPvXePNYYA/ibScchiKn5DI1pL2E7W6nyskadcp+9kBZOyg1bgFAgM",
-  /** Ended in 2020. */
+  /** Expired in 2020. */
   expired:
     "mDMEXgvhABYJKwYBBAHaRw8BAQdAUj219mTcI71XmjhlATFsYCne3dvfObwhf/BQQwYXNgi0FU9sZCA8b2xkQGV4YW1wbGUuY29tPoiWBBMWCAA+FiEE++0bjVjeJeoLTLUeUaGXkNg1fikFAl4L4QACGwMFCQABUYAFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQUaGXkNg1fin4SQEAisPIFtFj4jgIDYt6K3fitopgJhlr7/dRnPfZQGbbi34A/RLFJNKgKNqc9h6CrKlB4l7OaWgseaXW6evss6l9KBMOuDgEXgvhABIKKwYBBAGXVQEFAQEHQDW13PQ6uO8ZCIrraJiaWodThxNr+fttD8EtQulnloppAwEIB4h4BBgWCAAgFiEE++0bjVjeJeoLTLUeUaGXkNg1fikFAl4L4QACGwwACgkQUaGXkNg1fimMZQD/ePopHY+8awnQXJXjAwkfwyomppbE6lYQOk8k+BpPy7ABALnEbGPu2zTZIQrM5zaIgi1ZnMar5epryqBaKtx1gcYM",
-  /** Can sign alone. */
+  /** Can only sign. */
   signer:
     "mDMEayougRYJKwYBBAHaRw8BAQdAoriZ91nD3DKopWVIVj1RGV+5gBdhjj42Tpf7B887nTC0G1NpZ25lciA8c2lnbmVyQGV4YW1wbGUuY29tPoiQBBMWCAA4FiEECE/g67CyMabgR348QKjlpQVpD1wFAmsqLoECGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQQKjlpQVpD1wiaQEApBgpUPeAEAc3erT8SS4Tnwvr+Q5IsMYFv2QTCT60f4AA/1xylbx76L3n+1HJOU6dJa7DjQm6ZWE6fSm5XDo1xIkH",
-  /** Its subkey for encryption ends on 2027-12-31. */
+  /** Its subkey for encryption expires on 2027-12-31. */
   subkeyEnds:
     "mDMEayougRYJKwYBBAHaRw8BAQdA9E6ZvTtGDPFoQwdC/UZPUWJYUE6eGJINCJzSiB8sOdu0FVN1YiA8c3ViQGV4YW1wbGUuY29tPoiQBBMWCAA4FiEEo5a+T4pmDvmaHWfS8AUskXQarx0FAmsqLoECGwMFCwkIBwIGFQoJCAsCBBYCAwECHgECF4AACgkQ8AUskXQarx0F0gEA7Xv17oA+bH/MiZQcVMsscIVJCQcVPoO2Whwv+jnnORcA/jLdtR0Rfk4QHkpYJIv5hfHiCIaTjfJrMrReojK8GgcDuDgEbRbOgBIKKwYBBAGXVQEFAQEHQM2BhrSXLsPMu6WrhqZXwz970AUPF3kEAHzyA0h2b2BNAwEIB4h+BBgWCAAmFiEEo5a+T4pmDvmaHWfS8AUskXQarx0FAm0WzoACGwwFCQAAqMAACgkQ8AUskXQarx2QvQEAt62T1fzhnbmSxlGQS4i4OwbqHRsENU1wFeaApnMA014BAJ7n/xy5By/C82oSqZAHmk2qmTAPAQqeatian+a+2voG",
   /** Revoked by its owner. */

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { tmpdir } from "node:os";
 
-/** A Go module of which only files are read. */
+/** A Go module whose files are read, but not built. */
 export interface PinnedModule {
   readonly module: string;
   readonly version: string;
@@ -12,9 +12,9 @@ export interface PinnedModule {
 const DOWNLOAD_SECONDS = 180;
 
 /**
- * The folder of a module in Go's own module cache, downloaded where it is not there (180 s).
- * @returns the folder, or why it cannot be had here.
- * @throws Error when what came has another checksum.
+ * Downloads a module into Go's module cache, unless it is already there.
+ * @returns its folder, or why it is not available
+ * @throws Error if the module has another checksum
  */
 export function pinnedModule({ module, version, sum }: PinnedModule): { dir: string } | { why: string } {
   const env = { ...process.env, GO111MODULE: "on", GOWORK: "off", GOFLAGS: "" };

@@ -7,7 +7,10 @@ import type { StepRecord } from "../../components/run/stepRecord";
 
 export const PLAN_TEXT = join(PROJECT_ROOT, "test/components/run/plan/plan.txt");
 
-/** The steps of every migration method for three servers, one a line; paths whose stage has the same steps share its block. */
+/**
+ * Lists the steps of every migration method for three servers. Methods with the same steps in a stage share a
+ * block.
+ */
 export function planText(): string {
   const blocks = new Map<string, string[]>();
   for (const method of Object.values(MIGRATION_METHODS)) {
@@ -19,7 +22,7 @@ export function planText(): string {
   return [...blocks].map(([block, paths]) => `# ${paths.join(", ")}: ${block}`).join("\n");
 }
 
-/** Steps that stand one after the other in the same stage; a stage that is interrupted shows as two. */
+/** Groups consecutive steps of the same stage. A stage that another one interrupts appears twice. */
 function stagesOf(steps: readonly StepRecord[]): [string, string[]][] {
   const stages: [string, string[]][] = [];
   for (const step of steps) {

@@ -4,7 +4,7 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { podsPath } from "../../components/cluster/paths";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 
-/** A pod starts, and its hook unseals it. */
+/** The time in which a pod must start and be unsealed by its hook. */
 const READY_SECONDS = 120;
 
 /** Waits until the server's pod is Ready. @throws Error that names `what`, after 2 minutes */
@@ -15,7 +15,7 @@ export async function untilReady(kube: KubeClient, pod: string, what: string): P
   });
 }
 
-/** Like untilReady, but also content with a server that has ended at its start, as the guard on its volume makes it. */
+/** Like `untilReady`, but also returns if the server has crashed at its start, as it does on the guard. */
 export async function untilReadyOrKeptDown(kube: KubeClient, pod: string, what: string): Promise<void> {
   const settled = (seen: (V1Pod & KubeObject) | undefined) =>
     isReady(seen) || (seen?.status?.containerStatuses?.some(({ restartCount }) => restartCount > 0) ?? false);

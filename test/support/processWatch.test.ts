@@ -7,14 +7,14 @@ import { encodingsOf, textsWith } from "../../rehearsal/claims/leaks/leakScan";
 import { needs } from "./needs";
 
 const SECRET = "canary-in-the-words-9f2c";
-/** A shell with another below it, which has the same words. */
+/** A shell that starts a child shell with the same arguments. */
 const PARENT = `exec 3<&0; sh -c 'echo up; read never' child "$@" <&3 & wait`;
 
 needs("Linux").describe("the watch over arguments and environments", () => {
   let watch: ProcessWatch | undefined;
   afterEach(() => watch?.stop().catch(() => undefined));
 
-  /** A process that starts another one with the given words, until its standard input ends. */
+  /** Starts a process with a child that has these arguments. Both run until their standard input ends. */
   async function parentOf(args: readonly string[], env: NodeJS.ProcessEnv) {
     const parent = spawn("sh", ["-c", PARENT, "parent", ...args], {
       stdio: ["pipe", "pipe", "inherit"],
@@ -40,13 +40,13 @@ needs("Linux").describe("the watch over arguments and environments", () => {
     );
   });
 
-  it("finds a secret in an environment below it, by the variable's name and in base64", async () => {
+  it("finds a base64-encoded secret in a watched process's environment, and names the variable", async () => {
     const found = await seenOf([], { TOKEN: Buffer.from(`x${SECRET}x`).toString("base64") });
     assert.equal(found.length, 1);
     assert.match(found[0]!, /^TOKEN in the environment of \S+ \(process \d+\)$/);
   });
 
-  it("does not look at processes beside the watched one", async () => {
+  it("ignores a process that is not a descendant of the watched one", async () => {
     const beside = await parentOf([], { TOKEN: SECRET });
     const parent = await parentOf([], {});
     watch = watchProcesses(parent.pid ?? 0, { everyMs: 5 });
@@ -57,7 +57,7 @@ needs("Linux").describe("the watch over arguments and environments", () => {
     assert.ok(seen.length > 0);
   });
 
-  it("looks at the processes of a cgroup as well, whoever started them: containers are nobody's", async () => {
+  it("also watches the processes of a given cgroup, such as containers, which are not descendants", async () => {
     const beside = await parentOf([], { TOKEN: SECRET });
     const parent = await parentOf([], {});
     const own = readFileSync("/proc/self/cgroup", "utf8").split("\n")[0]!.split("/").at(-1)!;
@@ -68,14 +68,18 @@ needs("Linux").describe("the watch over arguments and environments", () => {
     assert.ok(textsWith(encodingsOf(SECRET), seen).length > 0);
   });
 
-  /** A watch that looks only when told, over a process that changes by an exec once it is `ageMs` old. @returns what is seen in `looks` from then on */
+  /**
+   * Watches a process that calls exec at the age of `ageMs`, and returns what `looks` further scans have
+   * seen.
+   */
   async function wordsAfterExec(ageMs: number, looks: number): Promise<string> {
     const script = `echo up; read first; exec sh -c 'echo changed; read never'`;
     const one = spawn("sh", ["-c", script], { stdio: ["pipe", "pipe", "inherit"] });
     await once(one.stdout, "data");
     let time = Date.now();
     watch = watchProcesses(one.pid ?? 0, { everyMs: 3_600_000, now: () => time });
-    // The look in which it is read whatever its age comes now, and again after 20.
+    // Advance to the scan that reads this process regardless of its age, so that the next such scan is 20
+    // away.
     for (let look = 0; look < 20 - ((one.pid ?? 0) % 20); look++) watch.look();
     time += ageMs;
     one.stdin.write("go on\n");
@@ -86,15 +90,15 @@ needs("Linux").describe("the watch over arguments and environments", () => {
     return (await watch.stop()).map(({ text }) => text).join("\n");
   }
 
-  it("finds what a young process becomes by an exec in the next look", async () => {
+  it("sees the new arguments of a young process in the first scan after its exec", async () => {
     assert.match(await wordsAfterExec(0, 1), /^sh -c echo changed/m);
   });
 
-  it("finds what a process becomes by an exec long after its start, in at most 20 looks", async () => {
+  it("sees the new arguments of an old process within 20 scans after its exec", async () => {
     assert.match(await wordsAfterExec(60_000, 20), /^sh -c echo changed/m);
   });
 
-  it("says when it could not keep all: a scan of half would prove nothing", async () => {
+  it("throws if what it has seen exceeds its size limit, because a partial scan proves nothing", async () => {
     const parent = await parentOf([], {});
     const full = watchProcesses(parent.pid ?? 0, { maxLength: 10 });
     parent.stdin.end();

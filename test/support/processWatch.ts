@@ -3,36 +3,43 @@ import { basename } from "node:path";
 import type { ProcessText } from "../../rehearsal/claims/leaks/leakedPlaces";
 
 export interface ProcessWatch {
-  /** One look at once, beside those that the time brings. */
+  /** Scans the processes now, in addition to the periodic scans. */
   look(): void;
   /**
-   * Ends the watch. @returns every different argument list and environment entry, each once for a host.
-   * @throws Error when there were more than fit: then not all was kept.
+   * Ends the watch.
+   * @returns every distinct argument list and environment entry, once for each host
+   * @throws Error if they exceeded `maxLength`, so that some were not kept
    */
   stop(): Promise<readonly ProcessText[]>;
 }
 
 export interface ProcessWatchOptions {
-  /** Name of a cgroup whose processes are looked at as well, whoever started them: a container is nobody's descendant. */
+  /** A cgroup whose processes are also watched, because a container is not a descendant of the test. */
   readonly cgroup?: string;
-  /** Milliseconds between two looks. @default 20 */
+  /** The milliseconds between two scans. @default 20 */
   readonly everyMs?: number;
   /** The time in milliseconds. @default the machine's */
   readonly now?: () => number;
-  /** Bound of what is kept, in characters. @default 64 million */
+  /** The limit for the kept text, in characters. @default 64 million */
   readonly maxLength?: number;
 }
 
-/** Between fork and exec a process still shows its parent's words: while it is young, each look asks whether it has changed. */
+/**
+ * Between fork and exec, a process still shows its parent's arguments. So every scan checks a process of up
+ * to this age.
+ */
 const YOUNG_MS = 3000;
-/** Whoever is older is read once in so many looks: reading all of a cluster's processes each time takes a tenth of a core. */
+/**
+ * An older process is read once in this many scans. Reading all of them in every scan would take a tenth of a
+ * core.
+ */
 const OLD_EVERY = 20;
 const HOST = "HOSTNAME=";
 
 /**
- * Looks at a process and its descendants again and again, and keeps their arguments and environments. Whoever was a
- * descendant once stays one, also when its parent has died. A process that lives shorter than one look may be missed, and
- * what one older than 3 s becomes by an exec if it then lives shorter than 20 looks.
+ * Scans a process and its descendants periodically, and keeps their arguments and environments. A descendant
+ * stays watched after its parent has died. The watch can miss a process that lives shorter than one scan, and
+ * an exec by a process older than 3 s that then ends within 20 scans.
  */
 export function watchProcesses(root: number, options: ProcessWatchOptions = {}): ProcessWatch {
   const { cgroup, everyMs = 20, maxLength = 64_000_000, now = Date.now } = options;
@@ -55,7 +62,8 @@ export function watchProcesses(root: number, options: ProcessWatchOptions = {}):
     }
   };
   const look = (): void => {
-    // One that enters the cgroup after its start was another's until then.
+    // A process can join the cgroup after it has started, so the unwatched processes are classified again
+    // from time to time.
     const again = cgroup !== undefined && looks % OLD_EVERY === 0;
     if (again) others.clear();
     const last = lastNumber();
@@ -63,7 +71,7 @@ export function watchProcesses(root: number, options: ProcessWatchOptions = {}):
     newest = last;
     looks++;
     for (const [pid, one] of ours) {
-      // Not all of them in the same look.
+      // The pid spreads the older processes over the scans.
       const turn = (looks + pid) % OLD_EVERY === 0;
       if (!turn && now() - one.since > YOUNG_MS) continue;
       const at = wordsAt(pid);
@@ -100,7 +108,7 @@ export function watchProcesses(root: number, options: ProcessWatchOptions = {}):
 interface Ours {
   /** The time in milliseconds at which it was first seen. */
   readonly since: number;
-  /** The addresses of its words when they were last read. */
+  /** The addresses of its arguments and environment when they were last read. */
   wordsAt?: string;
 }
 
@@ -110,7 +118,10 @@ interface Known {
   readonly cgroup: string | undefined;
 }
 
-/** Tells each living process that is not known yet by its parent and its cgroup; numbers of the dead are forgotten, to be used again. */
+/**
+ * Classifies each new process by its parent and its cgroup, and forgets dead processes, whose pids can be
+ * reused.
+ */
 function sort(alive: readonly number[], { ours, others, cgroup }: Known, time: number): void {
   const living = new Set(alive);
   for (const known of [ours, others]) for (const pid of known.keys()) if (!living.has(pid)) known.delete(pid);
@@ -127,7 +138,7 @@ function sort(alive: readonly number[], { ours, others, cgroup }: Known, time: n
   for (const pid of alive) isOurs(pid);
 }
 
-/** In the cgroup or below it, in any hierarchy. */
+/** Returns true if the process is in the cgroup or below it, in any hierarchy. */
 function isIn(cgroup: string, pid: number): boolean {
   return read(`${pid}/cgroup`)
     .split("\n")
@@ -140,7 +151,7 @@ function living(): number[] {
     .map(Number);
 }
 
-/** The number that the kernel gave last: while it is the same, no process has been started (proc(5), loadavg). */
+/** Returns the newest pid. While it stays the same, no process has been started (proc(5), loadavg). */
 function lastNumber(): string {
   return read("loadavg").split(" ")[4] ?? "";
 }
@@ -150,7 +161,7 @@ function wordsAt(pid: number): string {
   return read(`${pid}/stat`).split(" ").slice(-5, -1).join(" ");
 }
 
-/** One for all: a watch reads thousands of files in a second. */
+/** All reads share one buffer, because a watch reads thousands of files a second. */
 const buffer = Buffer.alloc(65_536);
 
 function read(file: string): string {
@@ -161,7 +172,7 @@ function read(file: string): string {
     for (let size; (size = readSync(descriptor, buffer)) > 0;) text += buffer.toString("latin1", 0, size);
     return text;
   } catch {
-    // It has ended meanwhile, or is another user's.
+    // The process has ended in the meantime, or belongs to another user.
     return "";
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);

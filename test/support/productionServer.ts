@@ -26,7 +26,7 @@ export interface ProductionServer {
 }
 
 export const ENTRIES = 60;
-/** Its ClusterRoleBinding would have the name of the rehearsal's. */
+/** Disables the chart's ClusterRoleBinding, which would have the same name as the rehearsal's. */
 export const BESIDE_THE_REHEARSAL = { authDelegator: { enabled: false } };
 
 /** The Flux source of the default rehearsal, with the UBI image. */
@@ -72,7 +72,7 @@ export async function fillWithKeySecret(
   return { secrets: [planted, rootToken, ...shares] };
 }
 
-/** Does not wait until it is gone. */
+/** Deletes the namespace, and does not wait until it is gone. */
 export async function removeProduction(kube: KubeClient, namespace: string): Promise<void> {
   await ignoreStatus(
     404,

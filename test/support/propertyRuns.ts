@@ -1,7 +1,7 @@
 /**
- * How many cases a property is tried on: all of them in `npm test`, a tenth in `npm run check` without --all.
- * They are the same cases each time; PROPERTY_SEED=NUMBER gives others.
- * @param full the number that `npm test` tries
+ * Returns the options for a property test: all cases in `npm test`, and a tenth in `npm run check` without
+ * --all. The cases are the same each time, unless PROPERTY_SEED=NUMBER selects others.
+ * @param full the number of cases in `npm test`
  */
 export function propertyRuns(full: number): { numRuns: number; seed: number } {
   const numRuns = process.env["PROPERTY_RUNS"] === "tenth" ? Math.ceil(full / 10) : full;

@@ -13,19 +13,19 @@ export interface Keys {
   readonly token: string;
 }
 
-/** With BAO=PATH another release than the one that is built here. */
+/** Returns the path of `bao`. BAO=PATH selects another release than the one that the rehearsal builds. */
 export function baoBinary(): string {
   return resolve(process.env["BAO"] ?? toolPath("bao"));
 }
 
-/** The real server on loopback, with its storage in a folder; ended by its own pid. */
+/** A real OpenBao server on loopback, with its storage in a folder. */
 export class RealBao {
   readonly data: string;
   /** The address is empty until the ports are chosen. */
   address = "";
   private process: ChildProcess | undefined;
   private client: StreamingOpenBao | undefined;
-  /** Kept over restarts: the other nodes of a cluster know them. */
+  /** The ports stay the same after a restart, because the other nodes of a cluster know them. */
   private ports: readonly [api: number, cluster: number] | undefined;
 
   constructor(
@@ -52,7 +52,7 @@ export class RealBao {
     return this.ports;
   }
 
-  /** @param config server config in place of the plain one; its ports are PORT and CLUSTER_PORT. */
+  /** @param config replaces `PLAIN`, and can use the same placeholders */
   async start(config?: string): Promise<void> {
     const [port, clusterPort] = await this.choosePorts();
     const text = (config ?? PLAIN)
@@ -121,7 +121,7 @@ storage "file" {
 api_addr = "http://127.0.0.1:PORT"
 `;
 
-/** With one key share, unsealed and active. */
+/** Initialises the server with one key share, unseals it, and waits until it is active. */
 export async function initialised(server: RealBao): Promise<Keys> {
   const reply = await server.bao.request("PUT", "/v1/sys/init", {
     body: { secret_shares: 1, secret_threshold: 1 },

@@ -9,7 +9,7 @@ const NS = "/api/v1/namespaces/openbao";
 const POD = `${NS}/pods/openbao-0`;
 export const KEY_SECRET = `${NS}/secrets/openbao-unseal`;
 
-/** A step's world with the real server as its only pod, and the keys in the key Secret. */
+/** Returns a step's context with the real server as its only pod, and with its keys in the key Secret. */
 export function realStep(server: RealBao, { key, token }: Keys, input: Partial<AnyInput>) {
   const fixture = new StepFixture("harden").statefulSet(1).pod0("rev-1");
   fixture.kube.patch(POD, { metadata: { labels: SERVER_LABELS } });
@@ -24,7 +24,7 @@ export function realStep(server: RealBao, { key, token }: Keys, input: Partial<A
   return { context, kube: fixture.kube };
 }
 
-/** The server is another process after each start, and gives no answer in between. */
+/** Returns a client that follows the server across restarts, and reports it as unreachable in between. */
 function restartable(server: RealBao, where: string): OpenBao {
   const request: OpenBao["request"] = async (...call) => {
     try {

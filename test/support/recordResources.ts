@@ -34,7 +34,7 @@ interface Monitor {
   ): unknown;
 }
 
-/** Builds resources against a fresh recording monitor and gives them in the order of their registration. */
+/** Runs `build` under Pulumi's mocks, and returns its resources in the order of their registration. */
 export async function recordResources(preview: boolean, build: () => unknown): Promise<Recorded[]> {
   const seen: Recorded[] = [];
   const mocks: pulumi.runtime.Mocks = {
@@ -56,7 +56,7 @@ export async function recordResources(preview: boolean, build: () => unknown): P
       await build();
       return {};
     });
-    // Registrations run on after the program's last line.
+    // Wait for the registrations that continue after the program has returned.
     await pulumi.runtime.disconnect();
   });
   return seen.filter(({ type }) => type !== "pulumi:pulumi:Stack");

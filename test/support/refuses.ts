@@ -12,7 +12,9 @@ export async function rejection(work: Promise<unknown>): Promise<Error> {
   return (await work.catch((error: unknown) => error)) as Error;
 }
 
-/** Holds if the work is refused for this hazard, with a message and a remedy that have all these words. */
+/**
+ * Asserts that the work is refused for this hazard, and that the message with its remedy has all these words.
+ */
 export async function refuses(work: Promise<unknown>, hazard: string, ...words: RegExp[]): Promise<Refused> {
   const error = await rejection(work);
   assert.ok(error instanceof Refused, String(error));
@@ -21,7 +23,7 @@ export async function refuses(work: Promise<unknown>, hazard: string, ...words: 
   return error;
 }
 
-/** Holds if the work ends by waiting for a merge, with all these words and without a hazard code. */
+/** Asserts that the work ends by waiting for a merge, with all these words and without a hazard code. */
 export async function awaitsMerge(work: Promise<unknown>, ...words: RegExp[]): Promise<Refused> {
   const error = await refuses(work, "F69", /Then run the same command again:\n {2}npm run stage /, ...words);
   assert.ok(error instanceof AwaitedMerge, error.message);
@@ -29,7 +31,7 @@ export async function awaitsMerge(work: Promise<unknown>, ...words: RegExp[]): P
   return error;
 }
 
-/** Holds if the step is refused before it has written anything, even to the journal. */
+/** Asserts that the step refuses before it has written anything, even to the journal. */
 export async function refusesToAct(
   step: Step,
   fixture: StepFixture,
@@ -42,13 +44,13 @@ export async function refusesToAct(
   return refused;
 }
 
-/** Holds if the step finds its work done and writes nothing. */
+/** Asserts that the step finds its work done, and writes nothing. */
 export async function findsDone(step: Step, fixture: StepFixture): Promise<void> {
   assert.equal((await fixture.run(step)).result, "already-done");
   assert.deepEqual(fixture.kube.writes, []);
 }
 
-/** The step ends with that error, and its work is not in the journal. */
+/** Asserts that the step fails with that error, and that the journal does not record it as done. */
 export async function notDone(step: Step, fixture: StepFixture, why: RegExp): Promise<void> {
   await assert.rejects(fixture.run(step), prints(why));
   assert.equal(await fixture.context.journal.done(step.id), undefined);

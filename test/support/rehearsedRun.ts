@@ -16,7 +16,7 @@ const CHECKOUT = resolve(__dirname, "../..");
 export interface RehearsedRun {
   readonly options: RehearsalOptions;
   readonly code: number;
-  /** Its backend holds the dev stack. */
+  /** The run's folder, which has the Pulumi backend with the dev stack. */
   readonly runDir: string;
   /** The claims that fail, or else the last lines that it printed. */
   readonly why: string;
@@ -24,10 +24,10 @@ export interface RehearsedRun {
   readonly leaks: readonly string[];
 }
 
-/** A rehearsal, watched from outside: what it does and shows is as without a watch. */
+/** Runs a rehearsal under the leak scan, which does not change what the rehearsal does or prints. */
 export async function rehearse(...args: string[]): Promise<RehearsedRun> {
   const options = parseOptions(args);
-  // The watch needs the very cluster that the rehearsal will use.
+  // The leak scan needs the rehearsal's cluster before the rehearsal starts.
   await up(console.log, undefined, options.replicas === 1 ? 1 : undefined);
   process.env["KUBECONFIG"] = kubeconfigPath();
   const watched = cacheDir("runs", `e2e-${Date.now()}`);

@@ -9,7 +9,7 @@ import { untilReady } from "./podReady";
 import { healthOfServers, wholeCluster, type LookAtHealth } from "./fixtures/wholeCluster";
 import { openBaoInPod } from "../../rehearsal/cluster/servers";
 
-/** What the servers are restarted with; a test brings its own. */
+/** The operations on the servers. A test can replace them. */
 export interface RestartDeeds {
   readonly look: LookAtHealth;
   /** Deletes the pod, and waits until the new one is Ready. */
@@ -17,10 +17,10 @@ export interface RestartDeeds {
 }
 
 /**
- * Restarts every server `times` times, one after the other, each only while all of them serve. The leader has its turn
- * like the others, and hands over to nobody before it.
+ * Restarts every server `times` times, one at a time, and only while all of them are available. The leader is
+ * restarted like the others, without a step-down.
  * @returns the pod that leads at the end
- * @throws Error if a server does not serve again in time
+ * @throws Error if a server does not come back in time
  */
 export async function restartServers(
   deeds: RestartDeeds,
@@ -41,7 +41,7 @@ export async function restartServers(
   return PODS[leader]!;
 }
 
-/** On the throw-away cluster. */
+/** Returns the real operations, for the throw-away cluster. */
 export function restartDeeds(kube: KubeClient): RestartDeeds {
   return {
     look: healthOfServers(kube),
@@ -52,7 +52,10 @@ export function restartDeeds(kube: KubeClient): RestartDeeds {
   };
 }
 
-/** What the server in `pod` lacks of the source's content, in words. The program's own inventory has no part in it. */
+/**
+ * Describes what the server in `pod` lacks of the source's content, without using the program's own
+ * inventory.
+ */
 export async function missingContent(
   kube: KubeClient,
   pod: string,

@@ -1,6 +1,6 @@
 import type { KubeClient } from "../../components/cluster/kubeClient";
 
-/** One right in the words of `permissionName`, such as "patch statefulsets/scale.apps". */
+/** A permission in the form of `permissionName`, such as "patch statefulsets/scale.apps". */
 export type UsedPermission = string;
 
 /** The verbs behind each call of the client: `waitFor` lists and watches. */
@@ -16,16 +16,17 @@ const VERBS: Readonly<Record<string, readonly string[]>> = {
   waitFor: ["list", "watch"],
 };
 
-/** Which kinds a group of the API has. */
+/** The discovery path of an API group. */
 const GROUP = /^\/apis\/[^/]+\/[^/]+$/;
 
-/** Where a right is used: in a namespace, or in the cluster as a whole. */
+/** Where a permission is used: in a namespace, or in the whole cluster. */
 export type Place = "namespace" | "cluster";
 
 /**
- * A client that notes the right that each of its calls needs.
- * @param used gets the rights, each with its place
- * @param ended ends a run that only its calls count of. */
+ * Returns a client that records the permission that each of its calls needs.
+ * @param used receives each permission with its place
+ * @param ended once this returns true, every call throws, which ends a run whose result does not matter
+ */
 export function recordingPermissions(
   kube: KubeClient,
   used: { add(permission: UsedPermission, place: Place): unknown },
@@ -44,7 +45,7 @@ export function recordingPermissions(
   });
 }
 
-/** "pods/log", "helmreleases.helm.toolkit.fluxcd.io". What is open to every user needs no right. */
+/** Records the permission for a path, such as "get pods/log". Paths that are open to every user need none. */
 function note(
   used: { add(permission: UsedPermission, place: Place): unknown },
   verb: string,
@@ -56,10 +57,10 @@ function note(
       path,
     )?.groups;
   if (parts === undefined) throw new Error(`no resource in "${path}"`);
-  // A subresource of a proxy has a path of its own.
+  // The subresource proxy is followed by a path of its own, which is not part of the permission.
   const sub = parts["sub"] === undefined ? "" : `/${parts["sub"].split("/")[0]}`;
   const kind = `${parts["kind"]}${sub}${parts["group"] === undefined ? "" : `.${parts["group"]}`}`;
-  // One namespace is asked for like an object in it.
+  // A Role can grant access to its own namespace, as to any object in it.
   const isNamespaced = parts["space"] !== undefined || parts["kind"] === "namespaces";
   // The program has no Role in the namespace "default", so only a ClusterRole could grant a right there.
   const place = isNamespaced && parts["space"] !== "/namespaces/default" ? "namespace" : "cluster";

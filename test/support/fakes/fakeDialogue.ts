@@ -1,6 +1,9 @@
 import type { Dialogue } from "../../../components/cli/terminal";
 
-/** A user who gives these answers, and then none. `screen` collects the messages and the questions. */
+/**
+ * A user who gives these answers in turn, and then closes the input. `screen` collects messages and
+ * questions.
+ */
 export function answering(...answers: string[]): Dialogue & { readonly screen: string[] } {
   const screen: string[] = [];
   return {

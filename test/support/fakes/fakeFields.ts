@@ -5,7 +5,7 @@ import type { Json } from "./fakeKubeRules";
 type Tree = Record<string, unknown>;
 type Path = readonly string[];
 
-/** An entry of metadata.managedFields for these fields, each named from the object's root. */
+/** Returns an entry of metadata.managedFields for these fields, whose paths start at the object's root. */
 export function managedBy(
   manager: string,
   operation: "Apply" | "Update",
@@ -18,8 +18,9 @@ export function managedBy(
 }
 
 /**
- * What the API server makes of the record at an Update: the writer owns every field whose value it changed, alone, with
- * the time of this write; a field that is removed has no owner. A record that the write itself brings is taken first.
+ * Returns the managedFields after an Update, as the API server computes them. The writer becomes the only
+ * owner of every field that it has changed, and a removed field has no owner. The starting point is the
+ * managedFields in `next`.
  */
 export function afterUpdate(old: Json, next: Json, manager: string): ManagedFields[] {
   const [before, after] = [leaves(old), leaves(next)];
@@ -40,7 +41,7 @@ export function afterUpdate(old: Json, next: Json, manager: string): ManagedFiel
   return record.filter(({ fieldsV1 }) => Object.keys(fieldsV1 ?? {}).length > 0);
 }
 
-/** Every scalar and list by its path; of the metadata only what a writer sets. */
+/** Returns every scalar and list by its path. Of the metadata, only labels and annotations count. */
 function leaves(object: Json): Map<string, unknown> {
   const { metadata, status: _status, apiVersion: _version, kind: _kind, ...rest } = object;
   const { annotations, labels } = metadata ?? {};
@@ -61,7 +62,7 @@ function put(tree: Tree, path: Path): void {
   for (const key of path) node = (node[`f:${key}`] ??= {}) as Tree;
 }
 
-/** Maps that it leaves empty go with it. */
+/** Removes a field, and any map that this leaves empty. */
 function drop(tree: Tree, path: Path): void {
   const [key, ...rest] = path;
   const name = `f:${key}`;

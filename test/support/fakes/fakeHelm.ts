@@ -7,11 +7,11 @@ export interface HelmCall {
   readonly stdin: string;
   /** Files of the chart's folder, by their paths in it. */
   readonly chart: Readonly<Record<string, string>>;
-  /** Names of Helm's own variables that it was given. */
+  /** The environment variables that begin with HELM_. */
   readonly env: Readonly<Record<string, string>>;
 }
 
-// A shell script: a Node program takes ten times as long to start, and is started a hundred times.
+// This is a shell script, because it is started a hundred times and Node takes ten times as long to start.
 const PROGRAM = `#!/bin/sh
 here=\${0%/*}
 call=1
@@ -28,7 +28,7 @@ cat ../stderr >&2
 exit "$(cat ../code)"
 `;
 
-/** A helm on PATH that writes down how it was called, and answers as it is told. */
+/** Puts a fake `helm` on PATH, which records its calls and gives preset answers. */
 export class FakeHelm {
   private readonly folder = tempFolder("fake-helm");
   private readonly path = process.env["PATH"];
@@ -46,7 +46,7 @@ export class FakeHelm {
     return this;
   }
 
-  /** Shell text in place of all that. */
+  /** Replaces the fake with this shell script. */
   runs(text: string): void {
     writeFileSync(join(this.folder, "helm"), `#!/bin/sh\n${text}\n`);
   }

@@ -22,13 +22,13 @@ export interface RecordedWrite {
   readonly query?: Query;
 }
 
-/** Answers a request in place of the store; `undefined` leaves it to the store. */
+/** Answers a request instead of the stored objects. If it returns undefined, they answer as usual. */
 export type Answer = (path: string, query: Query, body: unknown) => unknown;
 
 /**
- * The API server's rules that our programs lean on, in memory: collections, selectors, 404 and 409, resourceVersion
- * and uid preconditions, merge patches, `/scale`, dry runs, and the record of field owners of objects that have one.
- * Every write is kept in `writes`.
+ * An API server in memory, with the behaviour that the program relies on: collections, selectors, 404 and
+ * 409, resourceVersion and uid preconditions, merge patches, `/scale`, dry runs, and managedFields for
+ * objects that have them. Every write is recorded in `writes`.
  */
 export class FakeKube implements KubeClient {
   readonly config = new KubeConfig();
@@ -79,13 +79,16 @@ export class FakeKube implements KubeClient {
     return this;
   }
 
-  /** Makes a collection of a custom kind answer an empty list in place of 404, as an installed CRD does. */
+  /** Simulates an installed CRD, so that its collection answers with an empty list instead of 404. */
   serve(collection: string): this {
     this.served.add(collection);
     return this;
   }
 
-  /** Answers matching requests itself: `verb` is a KubeClient method's name, or "*". The newest one counts. */
+  /**
+   * Overrides the answer to matching requests. `verb` is a KubeClient method, or "*". The newest override
+   * wins.
+   */
   answer(verb: string, path: RegExp | string, answer: Answer): this {
     this.answers.unshift({ verb, path, answer });
     return this;
@@ -98,7 +101,7 @@ export class FakeKube implements KubeClient {
     });
   }
 
-  /** Runs after each write that was stored: the place of a controller in a test. */
+  /** Calls `reaction` after each stored write, so that a test can simulate a controller. */
   onWrite(reaction: (write: RecordedWrite) => void): this {
     this.reactions.push(reaction);
     return this;
@@ -208,7 +211,7 @@ export class FakeKube implements KubeClient {
     options.signal?.addEventListener("abort", () => this.tell(), { signal: over.signal });
     for (;;) {
       options.signal?.throwIfAborted();
-      // Taken before the look: a change between look and wait must not be slept through.
+      // This is noted before the read, so that a change between the read and the wait is not missed.
       const mark = this.seen;
       const seen = await look();
       if (done(seen)) {

@@ -4,7 +4,10 @@ export type Json = KubeObject & Record<string, unknown>;
 
 const BUILT_IN = /^\/api\/v1\/|^\/apis\/([a-z]+|[a-z.]*\.k8s\.io)\//;
 
-/** True when `path` ends in a plural: /api/v1/nodes, /apis/G/V/R, .../namespaces/N/R. `builtIn` asks for kinds that are always there. */
+/**
+ * Returns true if `path` names a collection, such as /api/v1/nodes. With `builtIn`, custom resources do not
+ * count.
+ */
 export function isCollection(path: string, builtIn = false): boolean {
   if (builtIn && !BUILT_IN.test(path)) return false;
   return (
@@ -43,7 +46,7 @@ function fieldAt(object: Json, path: string): string | undefined {
   return value === undefined ? undefined : String(value);
 }
 
-/** The copy that a request makes of JSON; `structuredClone`, which takes anything, costs ten times as much. */
+/** Copies a JSON value, as a request does. `structuredClone` would take ten times as long. */
 export function copied<T>(value: T): T {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(copied) as T;
@@ -55,7 +58,9 @@ export function copied<T>(value: T): T {
 
 const collections = new Map<string, readonly string[]>();
 
-/** The lists that hold the object: /api/v1/pods and /api/v1/namespaces/x/pods have /api/v1/namespaces/x/pods/y. */
+/**
+ * Returns the collections that list an object, such as /api/v1/pods and /api/v1/namespaces/x/pods for a pod.
+ */
 export function collectionsOf(at: string): readonly string[] {
   const known = collections.get(at);
   if (known !== undefined) return known;

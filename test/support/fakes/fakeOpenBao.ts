@@ -26,11 +26,11 @@ export function peer(ordinal: number, more: Partial<FakePeer> = {}): FakePeer {
   };
 }
 
-/** What a fake server answers; a test changes it before it looks. */
+/** The state from which a fake server answers. Tests change it directly. */
 export interface FakeServer {
-  /** False: every call fails as a connection would. */
+  /** If false, every request fails as if the connection were refused. */
   up: boolean;
-  /** Every call fails with this cause. @default none does */
+  /** Every request fails with this cause. @default none */
   failure?: Error;
   seal: Record<string, unknown>;
   health: number;
@@ -40,24 +40,26 @@ export interface FakeServer {
   /** The last Raft index that it has applied. @default 1 */
   applied?: number;
   peers?: FakePeer[];
-  /** Node ids that autopilot may not make voters. @default autopilot is off */
+  /** The ids of the nodes that autopilot may not promote to voters. @default autopilot is off */
   held?: Set<string>;
   /** It refuses to demote or promote a node that is no member, as OpenBao 2.7 does. @default false */
   marksOnlyMembers?: boolean;
   /** Node ids that autopilot knows, and whether it calls each healthy. @default all peers are healthy */
   healthy?: Record<string, boolean>;
   capabilities: string[] | Record<string, string[]>;
-  /** Seconds that the token has left, or that it may not look. @default it never ends */
+  /**
+   * The token's remaining seconds, or "forbidden" if it may not call lookup-self. @default it never expires
+   */
   ttl?: number | "forbidden";
-  /** In its certificate. @default it has no TLS */
+  /** The names in the server's certificate. @default it has no TLS */
   certificateNames?: string;
-  /** Leases of the mount database/. @default none */
+  /** The number of leases of the mount database/. @default none */
   leases?: number;
   /** The data of further replies, by method and path, in the root namespace. @default none */
   data?: Record<string, object>;
   /** Is called when the server stores a wrapped response. */
   onWrappedResponse?: () => void;
-  /** The token that it knows; others get 403. */
+  /** The only valid token. Any other gets 403. */
   token: string;
 }
 
@@ -81,7 +83,7 @@ export function fakeServer(storageType: "file" | "raft", token: string): FakeSer
   };
 }
 
-/** A node that answers what the gate asks, from `server`. Requests are kept as "METHOD path". */
+/** Answers the gate's requests from the state in `server`, and records them as "METHOD path". */
 export class FakeOpenBao implements OpenBao {
   readonly requests: string[] = [];
   closed = false;
@@ -174,7 +176,9 @@ export class FakeOpenBao implements OpenBao {
 
 type Reply = OpenBaoReply | Promise<OpenBaoReply> | undefined | void;
 
-/** The servers of a context, with `answer` in front of each. A request that it gives no reply to goes on to the server. */
+/**
+ * Returns the context's servers, with `answer` in front of each. If it returns nothing, the server answers.
+ */
 export function intercepted(
   context: { bao(pod: string): OpenBao },
   answer: (asked: { pod: string; method: string; path: string; call?: OpenBaoCall | undefined }) => Reply,

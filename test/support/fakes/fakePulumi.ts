@@ -12,7 +12,10 @@ import { VERBOSE } from "../../../components/gate/report";
 import { tempFolder } from "../tempFolder";
 import type { Decision } from "../../../components/gate/approval/decisions";
 
-/** Pulumi as far as a stage run sees it: the preview writes both files, the update reads them. */
+/**
+ * A fake of Pulumi for the command `stage`. Its preview writes both plan files, and its update checks for
+ * them.
+ */
 export class FakePulumi implements StageIo {
   readonly folder = tempFolder("stage");
   readonly calls: string[][] = [];
@@ -117,7 +120,10 @@ export class FakePulumi implements StageIo {
     return this.stageInFile;
   }
 
-  /** Each call in short: the keys that it sets, in the stack's file or in a draft, and then its verb. */
+  /**
+   * Summarises each call as the config keys that it sets, in the stack's file or in a draft, and then its
+   * verb.
+   */
   shortCalls(): string[] {
     return this.calls.flatMap((call) => [
       ...call

@@ -4,20 +4,20 @@ import { tempFolder } from "../tempFolder";
 
 export const RECIPIENT = "age1qyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqszqgpqyqs3290gq";
 
-/** The creation rules that the fake's recipient is in. */
+/** A .sops.yaml whose creation rule has the fake's recipient. */
 export const RULES = `creation_rules:
   - path_regex: .*\\.ya?ml$
     encrypted_regex: ^(data|stringData)$
     age: ${RECIPIENT}
 `;
 
-/** How the fake misbehaves: each is what a wrong rule, or a wrong program on PATH, would give. */
+/** The ways in which the fake can misbehave, as a wrong creation rule or a wrong program on PATH would. */
 export type SopsFault = "leaves-open" | "stranger" | "no-mac" | "encrypts-all" | "quotes-input";
 
-/** Between what the fake notes of its calls: in no argument and no variable. */
+/** Separates the fake's records of its calls. It occurs in no argument and no variable. */
 const MARK = "\u0001";
 
-/** The program of fakeSops.sh in a folder of its own that goes first on PATH until `remove`. */
+/** Puts fakeSops.sh first on PATH as `sops`, until `remove` is called. */
 export class FakeSops {
   private readonly folder = tempFolder("fake-sops");
   private readonly before = {
@@ -33,7 +33,7 @@ export class FakeSops {
     this.holdIdentity(true);
   }
 
-  /** Whether this user can decrypt. */
+  /** Sets whether the user has the age identity that can decrypt. */
   holdIdentity(held: boolean): void {
     if (held) process.env["SOPS_AGE_KEY_FILE"] = join(this.folder, "identity");
     else delete process.env["SOPS_AGE_KEY_FILE"];
@@ -50,7 +50,7 @@ export class FakeSops {
     const noted = readFileSync(file, "latin1").split(MARK);
     return noted.slice(0, -1).flatMap((cmdline, at) => {
       if (at % 2 !== 0) return [];
-      // Before them stand the shell and the script.
+      // The first two words are the shell and the script.
       const argv = cmdline.split("\0").slice(2, -1);
       return [{ argv, cmdline, environ: noted[at + 1] ?? "" }];
     });

@@ -21,7 +21,7 @@ export interface ModelContent {
   closedBelow?: number;
   /** Other settings that each transit key shows. @default those of aes256-gcm96 */
   transitSettings?: object;
-  /** What the transit keys are made of: with another, a ciphertext decrypts to something else. */
+  /** Stands for the transit keys' material. If it changes, a ciphertext decrypts to something else. */
   transitMaterial?: string;
   /** Data of further paths, by method and path. */
   more?: Record<string, object>;
@@ -57,12 +57,12 @@ export function modelContent(): ModelContent {
   };
 }
 
-/** The part of OpenBao's HTTP API that an inventory reads, over plain data. Unknown paths answer 404, as OpenBao does. */
+/** The part of OpenBao's HTTP API that an inventory reads, served from plain data. Unknown paths get 404. */
 export class ModelOpenBao implements OpenBao {
   readonly where = "model";
   /** "METHOD path" of every request. */
   readonly requests: string[] = [];
-  /** Statuses that win over the content, by decoded path. */
+  /** HTTP statuses that replace the normal answer, by decoded path. */
   readonly planted = new Map<string, number>();
 
   constructor(readonly content: ModelContent) {}
@@ -102,7 +102,7 @@ export class ModelOpenBao implements OpenBao {
       : failure(500, "internal error");
   }
 
-  /** As transit does: another ciphertext each time. */
+  /** Answers transit's datakey and decrypt. As in OpenBao, each ciphertext is different. */
   private computed(at: string, { ciphertext = "" }: { ciphertext?: string }): OpenBaoReply | undefined {
     const { transit, closedBelow = 1, transitMaterial = "" } = this.content;
     const [, how, key = ""] = /^transit\/(datakey\/wrapped|decrypt)\/(.*)$/s.exec(at) ?? [];

@@ -10,7 +10,7 @@ import {
 } from "../../../components/openbao/openBaoClient";
 import { reveal } from "../../../components/openbao/keys/concealed";
 
-/** A store: its keys, its cluster id, and what it holds. */
+/** A store's unseal key, root token and cluster id. */
 export interface ModelStore {
   readonly key: string;
   readonly token: string;
@@ -18,8 +18,8 @@ export interface ModelStore {
 }
 
 /**
- * One Raft node as far as init, unseal and snapshot-force go, by OpenBao 2.4.0's rules:
- * a second init is refused, a wrong key does nothing, snapshot-force brings the snapshot's keys and seals.
+ * A model of init, unseal and snapshot-force on one Raft node of OpenBao 2.4.0. A second init is refused, a
+ * wrong key changes nothing, and snapshot-force installs the snapshot's keys and seals the server.
  */
 export class RaftModel implements StreamingOpenBao {
   readonly where = "openbao-0";
@@ -28,13 +28,13 @@ export class RaftModel implements StreamingOpenBao {
   sealed = true;
   up = true;
   inits = 0;
-  /** Whether the audit log can be opened: the init call fails without it, and the store is made all the same. */
+  /** Whether the audit log can be opened. If not, the init call fails, but still creates the store. */
   auditOpens = true;
-  /** What comes out of a snapshot, by the SHA-256 of its file. */
+  /** The store that each snapshot contains, by the SHA-256 of its file. */
   readonly snapshots = new Map<string, ModelStore>();
-  /** Runs before a request is answered; what it throws is the answer. */
+  /** These run before each request, and can throw to make it fail without an effect. */
   readonly before: ((request: string) => void)[] = [];
-  /** Runs after a request took effect, in place of its reply. */
+  /** These run after each request has taken effect, and can throw to lose its reply. */
   readonly after: ((request: string) => void)[] = [];
 
   async request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
@@ -60,7 +60,7 @@ export class RaftModel implements StreamingOpenBao {
     return 204;
   }
 
-  /** A pod that was started again. */
+  /** Simulates a restart of the pod. */
   restart(): void {
     this.sealed = true;
   }

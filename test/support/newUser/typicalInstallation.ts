@@ -53,7 +53,7 @@ export class TypicalInstallation {
     const isReal = this.obstacle === undefined;
     const settings = { kubeconfig: kubeconfigPath(), namespace, logFolder: folder, log: console.log };
     this.argoCd = await startArgoCd(kube, isReal ? "real" : "stand-in", settings);
-    // The stand-in knows no app of apps.
+    // The stand-in does not support an app of apps.
     await kube.create(applicationsIn(namespace), isReal ? repository.parent : repository.server);
     await waitForApplication(kube, { name: SERVER_APPLICATION, namespace }, "to be synced", isSynced);
     this.keys = await fill(kube, server, parseSeal("people:5/3")!, PASSWORD);

@@ -80,7 +80,7 @@ export interface Interruption extends Run {
   readonly restart: keyof typeof RESTARTS;
   /** True if the user takes the rollback that `status` offers after an interrupted stage. */
   readonly goesBack?: boolean;
-  /** True if the user first repeats the command, without a look at the status. */
+  /** True if the user first repeats the command, without reading the status. */
   readonly repeats?: boolean;
   /** True if clients write an entry that needs another Raft config before the next run. */
   readonly grows?: boolean;
