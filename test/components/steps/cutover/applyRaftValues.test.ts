@@ -23,7 +23,7 @@ import { guardOf, jobsEndInTurn } from "../../../support/jobsEnd";
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 
-/** What was written, in words and in order. */
+/** Describes the writes to the cluster, in order. */
 function told(fixture: StepFixture): string[] {
   return fixture.kube.writes.flatMap(({ verb, path, body }) => {
     if (path === SCALE) return [`scale to ${(body as { spec: { replicas: number } }).spec.replicas}`];
@@ -47,7 +47,9 @@ function upgradeFails(fixture: StepFixture, meanwhile = () => {}) {
   });
 }
 
-/** The StatefulSet has its template for Raft, and replaces its pods by itself. */
+/**
+ * Gives the StatefulSet a pod template for Raft, and the update strategy that replaces pods automatically.
+ */
 function rolledOver(fixture: StepFixture) {
   const containers = [{ name: "openbao", env: [{ name: "BAO_RAFT_NODE_ID" }] }];
   const spec = { updateStrategy: { type: "RollingUpdate" }, template: { spec: { containers } } };
@@ -56,8 +58,8 @@ function rolledOver(fixture: StepFixture) {
 
 const appliedValues = (config: string) => merged(raftLayer(config), { server: { ha: { replicas: 1 } } });
 
-describe("the values for Raft, which step stop has applied while the server still serves", () => {
-  it("come after the label of the active Service and the guard of the volume, and before the stop", async () => {
+describe("the Helm values for Raft, which step stop applies while the old server still runs,", () => {
+  it("are applied after the pod is labelled as active and the guard is on the volume, and before the server is stopped", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     await runPhases(stop, obeyed(fixture));
     assert.deepEqual(told(fixture), ["label", "guard", "values", "Flux applies them", "scale to 0"]);
@@ -69,7 +71,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     );
   });
 
-  it("are not applied twice where a run died before the stop (hazard F1)", async () => {
+  it("are not applied again if an interrupted run had already applied them (hazard F1)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
       .release(appliedValues('storage "raft" {}'), true)
       .rendered("raft");
@@ -77,7 +79,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.deepEqual(told(fixture), ["label", "scale to 0"]);
   });
 
-  it("do not lead to the stop if OpenBao refuses what the chart has rendered (hazard F114)", async () => {
+  it("make the step fail without stopping the server if OpenBao rejects the config that the chart rendered (hazard F114)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
       .release(appliedValues('storage "raft" {}'), true)
       .serverConfig('ui = yes\nstorage "raft" { retry_join {} }');
@@ -87,7 +89,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.ok(!told(fixture).includes("scale to 0"));
   });
 
-  it("leave the release paused where a run died while Flux applied them (hazard F54)", async () => {
+  it("end with the HelmRelease suspended again if a run was interrupted while Flux applied them (hazard F54)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
       .release(RAFT_VALUES, true)
       .rendered("raft");
@@ -98,7 +100,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.deepEqual([spec?.suspend, metadata?.annotations?.[APPLYING_ANNOTATION]], [true, undefined]);
   });
 
-  it("cost clients nothing where Flux refuses them: the server still serves (hazard F54)", async () => {
+  it("make the step fail, leave the server running and explain the rollback if Flux cannot upgrade the release (hazard F54)", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     const context = obeyed(fixture);
     upgradeFails(fixture);
@@ -113,7 +115,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.ok(!told(fixture).includes("scale to 0"));
   });
 
-  it("lead on to the stop where the failed upgrade has replaced the pod already (hazard F54)", async () => {
+  it("do not keep the step from scaling to 0 if Flux's upgrade failed but has already replaced the pod (hazard F54)", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     const context = obeyed(fixture);
     upgradeFails(fixture, () => rolledOver(fixture));
@@ -122,7 +124,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.match(fixture.said.join("\n"), /could not upgrade the release[^]*The server is down/);
   });
 
-  it("are not applied again before the start on Raft, where that upgrade would fail once more (hazard F54)", async () => {
+  it("are not applied again by step flip after a failed upgrade that has already changed the StatefulSet (hazard F54)", async () => {
     const fixture = await new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").carriedOver();
     rolledOver(fixture);
     fixture.kube.put(RELEASE, { ...fixture.kube.peek(RELEASE), status: { conditions: [FAILED] } });
@@ -136,7 +138,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     );
   });
 
-  it("are not applied where the API server would refuse the server's next pod (hazard F59)", async () => {
+  it("are not applied if the API server would refuse the server's next pod, unless that check is waived (hazard F59)", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     const context = obeyed(fixture);
     fixture.kube.fail("create", /\/pods$/, 403, "violates PodSecurity");
@@ -146,7 +148,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     assert.equal(told(fixture).at(-1), "scale to 0");
   });
 
-  it("are applied for a user who may not label the pod, who is told the command", async () => {
+  it("are applied even if the user may not label the pod, and the step prints the command that sets the label", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     fixture.kube.fail("mergePatch", POD, 403);
     await runPhases(stop, obeyed(fixture));
@@ -157,7 +159,7 @@ describe("the values for Raft, which step stop has applied while the server stil
     );
   });
 
-  it("are taken back with the guard by a rollback of a server that was never stopped", async () => {
+  it("are reverted, and the guard is then removed, in the rollback of a server that was never stopped", async () => {
     const fixture = new StepFixture("rollback-values")
       .release(RAFT_VALUES, true)
       .statefulSet(1)

@@ -16,10 +16,10 @@ import { prints } from "../../../support/printed";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
 import { simulateTime } from "../../../support/simulatedTime";
 
-describe("delivery by another tool", () => {
+describe("step ask-raft-values, where another tool applies the chart,", () => {
   simulateTime();
 
-  it("sets the guard, shows the values, and goes on once they are applied; the server still runs (F56)", async () => {
+  it("sets the guard, prints the values for Raft, and continues once they are applied, without stopping the server (F56)", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     appliesWhenAsked(fixture, () => fixture.applied());
     const ctx = fixture.with({ step: "ask-raft-values" });
@@ -30,7 +30,7 @@ describe("delivery by another tool", () => {
     assert.deepEqual(await askRaftValues.verify(ctx), { rendered: "raft" });
   });
 
-  it("ends in time where nobody applies them, with nothing changed but the guard, and can run again", async () => {
+  it("times out and leaves the server running if nobody applies the values, and succeeds in a later run once they are applied", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     await assert.rejects(
       fixture.runAs(askRaftValues),
@@ -43,30 +43,30 @@ describe("delivery by another tool", () => {
 
   for (const [what, change, words] of [
     [
-      "values that were taken back",
+      "the values for Raft were applied and then reverted",
       (w: ExternalFixture) => void w.applied().rendered("file"),
       /still selects file/,
     ],
     [
-      "three nodes at once (H5)",
+      "the applied values ask for three replicas instead of one (H5)",
       (w: ExternalFixture) => void w.applied(3),
       /has 3 replicas: set server.ha.replicas to 1/,
     ],
   ] as const) {
-    it(`does not go on with ${what}`, async () => {
+    it(`fails if ${what}`, async () => {
       const fixture = await new ExternalFixture("ask-raft-values").paused();
       change(fixture);
       await assert.rejects(fixture.runAs(askRaftValues), words);
     });
   }
 
-  it("refuses to ask where the values would stop the server at once (F56)", async () => {
+  it("refuses before it sets the guard if the update strategy is RollingUpdate, which would restart the server at once (F56)", async () => {
     const fixture = (await new ExternalFixture("ask-raft-values").paused()).strategy("RollingUpdate");
     await assert.rejects(fixture.runAs(askRaftValues), /updateStrategy RollingUpdate.*\[F91\]/);
     assert.equal(jobsMade(fixture, "openbao-raft-guard"), 0);
   });
 
-  it("pauses Argo CD's automatic sync, and gives it back as it was when it has landed", async () => {
+  it("pauses Argo CD's automatic sync, and step resume later restores the original sync policy", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     const automated = { prune: true, selfHeal: true };
     fixture.kube.put(APPLICATION, application({ automated, syncOptions: ["a=b"] }));
@@ -75,7 +75,7 @@ describe("delivery by another tool", () => {
     assert.deepEqual(policy(), { automated: { ...automated, enabled: false }, syncOptions: ["a=b"] });
     fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
-    // Argo CD takes the wish to look again off.
+    // Argo CD removes the refresh annotation once it has refreshed the Application.
     fixture.kube.onWrite(({ path, body }) => {
       if (path !== APPLICATION || !JSON.stringify(body).includes("argocd.argoproj.io/refresh")) return;
       const { metadata, ...rest } = fixture.kube.peek<ReturnType<typeof application>>(APPLICATION)!;
@@ -86,7 +86,7 @@ describe("delivery by another tool", () => {
     assert.equal(fixture.kube.peek(pauseSecretPath("openbao")), undefined);
   });
 
-  it("names the ApplicationSet that switches the automatic sync on again, while the server serves (F53)", async () => {
+  it("fails with the ApplicationSet's name, and leaves the server running, if an ApplicationSet turns automatic sync back on (F53)", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     const owner = { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] };
     const original = application({ automated: {} }, owner);
@@ -102,7 +102,7 @@ describe("delivery by another tool", () => {
     assert.equal(fixture.kube.peek<{ spec: { replicas: number } }>(STATEFUL_SET)!.spec.replicas, 1);
   });
 
-  it("records the end of its wait as no failure, and keeps the exit code of a timeout", async () => {
+  it("exits with the code for a timeout if nobody applies the values, but records no failure in the journal", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     const run = runWithNext(askRaftValues, askRaftValues.id, () => fixture.context, assert.ifError);
     assert.equal(await run.catch(exitCodeOf), 11);
@@ -110,7 +110,7 @@ describe("delivery by another tool", () => {
     assert.deepEqual([last?.beat, last?.observed], ["act", { asked: "set" }]);
   });
 
-  it("adopts values that arrived during the run: with the label, the guard, and a way back", async () => {
+  it("still labels the pod, sets the guard and records the old values if the values for Raft were applied before it asked", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").applied().paused();
     assert.equal((await fixture.runAs(askRaftValues)).result, "done");
     assert.equal(guardOf(fixture), "raft");
@@ -118,7 +118,7 @@ describe("delivery by another tool", () => {
     assert.ok(hasValuesRecord(await readRelease(fixture.kube, fixture.context.input)));
   });
 
-  it("refuses values on which the server has already started empty (F56)", async () => {
+  it("refuses if the server has already started on an empty Raft store with the new values (F56)", async () => {
     const fixture = (await new ExternalFixture("ask-raft-values").paused()).applied();
     fixture.onRaft({ initialized: false, sealed: true });
     await assert.rejects(fixture.runAs(askRaftValues), prints(/\[F56\]\nDo not initialise.*Revert/));

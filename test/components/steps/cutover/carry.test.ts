@@ -13,19 +13,19 @@ const running = () => new StepFixture("file-copy");
 
 const stopped = () => new StepFixture("carry").release({}, true).stopped();
 
-describe("step carry refuses before it writes", () => {
-  it("carry: the server runs and would write to the source (hazard F22)", () =>
+describe("step carry refuses before it writes anything", () => {
+  it("if the server is running and could still write to the file storage (hazard F22)", () =>
     refusesToAct(carry, new StepFixture("carry").release({}, true), "F22"));
 
-  it("carry: the scale is 0 and the pod is still there (hazard F22)", () =>
+  it("if the StatefulSet is scaled to 0 but the pod still exists (hazard F22)", () =>
     refusesToAct(carry, new StepFixture("carry").release({}, true).statefulSet(0), "F22"));
 
-  it("carry: the pod is gone and a replica is asked for, which may start at any moment (hazard F22)", () =>
+  it("if the pod is gone but the StatefulSet has one replica, so that a pod may start at any moment (hazard F22)", () =>
     refusesToAct(carry, new StepFixture("carry").release({}, true).noPod(), "F22"));
 });
 
-describe("the checks before the stop", () => {
-  it("miss an entry that was written in the seconds since: carry says what to do (hazard I13)", async () => {
+describe("step carry, if an entry that is too large for Raft was written after the last check,", () => {
+  it("fails with that cause and the command for the rollback (hazard I13)", async () => {
     const fixture = new StepFixture("carry").release({}, true).stopped();
     jobsEnd(fixture, 30, { problem: "migrate-failed", why: "too large" });
     await assert.rejects(
@@ -35,8 +35,8 @@ describe("the checks before the stop", () => {
   });
 });
 
-describe("a carry whose proof differs (hazard F18)", () => {
-  it("is told with what to do", () => {
+describe("step carry, if the Raft store differs from the file storage after the copy (hazard F18),", () => {
+  it("fails with the entry counts of both stores, and says what to do", () => {
     const fixture = new StepFixture("carry").release({}, true).stopped();
     return assert.rejects(
       jobsEnd(fixture, 32, { source: 5, raft: 4 }).run(carry),
@@ -47,23 +47,23 @@ describe("a carry whose proof differs (hazard F18)", () => {
   });
 });
 
-describe("exit status 0 of a Job is no result (F16)", () => {
-  it("carry: a Job that says nothing has carried nothing", () =>
+describe("the result of the Job of step carry (F16)", () => {
+  it("is a failure if the Job exits with 0 but reports nothing", () =>
     notDone(carry, jobsEnd(stopped(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
 
-  it("carry: a Job that has verified no entry has carried nothing", () =>
+  it("is a failure if the Job exits with 0 but found no entries on Raft", () =>
     notDone(carry, jobsEnd(stopped(), 0, { entries: 0 }), /no storage entry was found on Raft.*\[I18\]/));
 
-  it("carry: what its Job says is journalled", async () => {
+  it("includes the number of entries that the Job reported", async () => {
     const { observed } = await jobsEnd(stopped(), 0, { entries: 5 }).run(carry);
     assert.equal(observed["entries"], 5);
   });
 
-  it("a Job that failed without a word is told with its exit status", () =>
+  it("is a failure that names the exit code if the Job was killed without any output", () =>
     notDone(carry, jobsEnd(stopped(), 137), /exit code 137: .*none/));
 });
 
-describe("what a Job's script refuses", () => {
+describe("when the script of a Job refuses to work,", () => {
   for (const [step, exitCode, says] of [
     [fileCopy, 20, /a Raft store that this program did not create.*\[F19\]$/],
     [
@@ -76,18 +76,18 @@ describe("what a Job's script refuses", () => {
     [carry, 37, /damaged, most likely by a power failure.*\[F18\]\n.*Do not remove any file/],
     [carry, 23, /migration lock.*\[I14\]\n.*\n {2}bao operator migrate -reset$/],
   ] as const)
-    it(`step ${step.id} names: exit code ${exitCode} (hazards F17, F19, F20)`, () =>
+    it(`step ${step.id} explains what the script's exit code ${exitCode} means (hazards F17, F19, F20)`, () =>
       notDone(step, jobsEnd(step === carry ? stopped() : running(), exitCode, { problem: "x" }), says));
 });
 
-describe("entries larger than a Raft entry may be (hazards I13, F21)", () => {
-  it("raise the limit of the copy to what the journal's largest entry needs", async () => {
+describe("with storage entries above Raft's default size limit (hazards I13, F21),", () => {
+  it("the copy gets a max_entry_size that fits the largest entry recorded in the journal", async () => {
     const fixture = await stopped().done("file-copy", { largest: 2_000_000 });
     const { files } = await migrateJob(fixture.context);
     assert.match(files?.["forth.hcl"] ?? "", /max_entry_size = "4194304"/);
   });
 
-  it("give migrate the limit that the server gets, forth and back", () => {
+  it("the configs of `bao operator migrate` set the given max_entry_size, both for the copy to Raft and for the copy back", () => {
     for (const config of Object.values(migrateConfigs("openbao", 2_097_152)))
       assert.match(config, /storage_\w+ "raft" \{[^}]*max_entry_size = "2097152"/);
   });
@@ -97,7 +97,7 @@ describe("the work folder of step carry (hazard F33)", () => {
   const MIB = 1024 * 1024;
   const SMALL = { entries: 10_000, bytes: 10 * MIB };
 
-  /** The work folder of each Job that was made. */
+  /** Returns the work folder of each Job that was created. */
   const folders = (fixture: StepFixture) =>
     fixture.kube
       .writesTo(JOBS, "create")
@@ -108,31 +108,35 @@ describe("the work folder of step carry (hazard F33)", () => {
   for (const [what, copied, folder] of [
     ["a small store", SMALL, MEMORY],
     ["the 100,000 keys of the benchmark", { entries: 207_753, bytes: 80_294_961 }, MEMORY],
-    ["a million small entries: each comes back as a file", { entries: 1_000_000, bytes: 400 * MIB }, {}],
-    ["few large entries", { entries: 1000, bytes: 700 * MIB }, {}],
-    // What an earlier version of step file-copy noted of 3 GiB, and a journal that says nothing of the size.
-    ["a size below zero", { entries: 1000, bytes: -1_073_741_824 }, {}],
-    ["an unknown size", { entries: 1000 }, {}],
-    ["an unknown number of entries", { bytes: MIB }, {}],
+    [
+      "a million small entries, because each is written back as a file",
+      { entries: 1_000_000, bytes: 400 * MIB },
+      {},
+    ],
+    ["a thousand entries with 700 MiB in total", { entries: 1000, bytes: 700 * MIB }, {}],
+    // An earlier version of step file-copy recorded this size for 3 GiB.
+    ["a store whose recorded size is negative", { entries: 1000, bytes: -1_073_741_824 }, {}],
+    ["a store of unknown size", { entries: 1000 }, {}],
+    ["a store with an unknown number of entries", { bytes: MIB }, {}],
   ] as const)
-    it(`lies ${"medium" in folder ? "in memory" : "on disk"} for ${what}`, async () => {
+    it(`is ${"medium" in folder ? "in memory" : "on disk"} for ${what}`, async () => {
       const fixture = await jobsEnd(stopped(), 0, { entries: 5 }).done("file-copy", copied);
       await fixture.run(carry);
       assert.deepEqual(folders(fixture), [folder]);
     });
 
   for (const [what, exitCode, facts] of [
-    ["its Job was killed", 137, undefined],
-    ["a process of it was killed", 30, { why: "killed" }],
-    ["the folder was full", 31, { why: "no space left" }],
+    ["the first Job was killed", 137, undefined],
+    ["a process of the first Job was killed", 30, { why: "killed" }],
+    ["the first Job filled the folder", 31, { why: "no space left" }],
   ] as const)
-    it(`lies on disk at once where memory ran out: ${what}`, async () => {
+    it(`moves from memory to disk for a second attempt if ${what}`, async () => {
       const fixture = await jobsEnd(stopped(), exitCode, facts).done("file-copy", SMALL);
       await notDone(carry, fixture, new RegExp(`exit code ${exitCode}`));
       assert.deepEqual(folders(fixture), [MEMORY, {}]);
     });
 
-  it("lets migrate take more memory at first, and not after the memory ran out", async () => {
+  it("is in memory with GOGC and GOMEMLIMIT set at first, and the second attempt after an out-of-memory kill sets neither", async () => {
     const fixture = await jobsEnd(stopped(), 137).done("file-copy", SMALL);
     await notDone(carry, fixture, /exit code 137/);
     const settings = fixture.kube
@@ -142,7 +146,7 @@ describe("the work folder of step carry (hazard F33)", () => {
     assert.deepEqual(settings, [["GOGC", "GOMEMLIMIT"], []]);
   });
 
-  it("is not made anew for another failure", async () => {
+  it("is not moved to disk for a second attempt if the Job failed for another reason than memory", async () => {
     const fixture = await jobsEnd(stopped(), 30, { why: "permission denied" }).done("file-copy", SMALL);
     await notDone(carry, fixture, /permission denied/);
     assert.deepEqual(folders(fixture), [MEMORY]);

@@ -4,7 +4,7 @@ import { JOBS, RAFT_VALUES, StepFixture } from "../../../support/fixtures/stepCo
 import { jobsEnd } from "../../../support/jobsEnd";
 
 describe("step fence-file-storage (hazards I1, F68)", () => {
-  it("fences the file storage of a move that an earlier version has landed, once", async () => {
+  it("writes the fence file for a migration that an earlier version has landed, and finds nothing to do the second time", async () => {
     const fixture = await new StepFixture("fence-file-storage").release(RAFT_VALUES).onRaft().done("resume");
     jobsEnd(fixture, 0, {});
     assert.equal((await fixture.run(fenceFileStorage)).result, "done");
@@ -12,7 +12,7 @@ describe("step fence-file-storage (hazards I1, F68)", () => {
     assert.equal((await fixture.run(fenceFileStorage)).result, "already-done");
   });
 
-  it("never fences a file storage that serves", async () => {
+  it("does not write the fence file while a server still uses the file storage", async () => {
     const fixture = new StepFixture("fence-file-storage");
     await assert.rejects(fixture.run(fenceFileStorage), /does not run on Raft/);
     assert.deepEqual(fixture.kube.writes, []);

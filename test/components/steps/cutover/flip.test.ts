@@ -12,19 +12,19 @@ import { carried, scalings } from "../../../support/fixtures/stepFixtures";
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 
-describe("step flip refuses before it writes", () => {
-  it("flip: the HelmRelease does not ask for Raft yet (hazard I4)", () =>
+describe("step flip refuses before it writes anything", () => {
+  it("if the HelmRelease does not have the values for Raft yet (hazard I4)", () =>
     refusesToAct(flip, new StepFixture("flip").release({}, true).stopped().rendered("file"), "F53"));
 
-  it("flip: the store was not set aside; a server would start on the old one (F40)", () => {
+  it("if the old Raft store was not moved aside before a restore, because the server would start on it (F40)", () => {
     const fixture = pausedOnRaft("flip").stopped();
     fixture.serverConfig('storage "raft" { path = "/openbao/data" }');
     return refusesToAct(flip, fixture, "F72", "restore");
   });
 });
 
-describe("a flip that died while Flux was let to apply the values once, on a path that starts empty (F53)", () => {
-  it("holds the HelmRelease again before it starts the server", async () => {
+describe("step flip in a reseed, after a run was interrupted while the HelmRelease was briefly resumed (F53),", () => {
+  it("suspends the HelmRelease again, and removes the annotation of the interrupted run", async () => {
     const fixture = new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").stopped();
     await fixture.done("set-aside");
     await fixture.kube.mergePatch(RELEASE, {
@@ -38,8 +38,8 @@ describe("a flip that died while Flux was let to apply the values once, on a pat
   });
 });
 
-describe("a StatefulSet that somebody has scaled down", () => {
-  it("to 0 after Flux applied the values: step flip starts it, for Flux sees no change (F1)", async () => {
+describe("step flip, if somebody scaled the StatefulSet to 0 after Flux applied the values,", () => {
+  it("scales it to 1 itself, because Flux sees nothing to change (F1)", async () => {
     const fixture = await new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").carriedOver();
     jobsEnd(fixture, 0, { entries: 5 });
     const release = fixture.kube.peek<HelmRelease>(RELEASE)!;
@@ -51,8 +51,8 @@ describe("a StatefulSet that somebody has scaled down", () => {
   });
 });
 
-describe("step flip where Flux cannot apply the values (F54)", () => {
-  it("refuses by Helm's reason, without its message, which may quote a value", async () => {
+describe("step flip, when it lets Flux apply the values (F54),", () => {
+  it("reports the reason of a failed upgrade, but not Helm's message, which may quote a value", async () => {
     const fixture = await carried();
     fixture.kube.onWrite(({ body }) => {
       if ((body as { spec?: { suspend?: boolean } }).spec?.suspend !== false) return;
@@ -68,7 +68,7 @@ describe("step flip where Flux cannot apply the values (F54)", () => {
     );
   });
 
-  it("goes on where only the chart's own test failed: the server is sealed, or just starts", async () => {
+  it("continues if only the chart's Helm test failed, which is expected of a server that is sealed or starting", async () => {
     const fixture = await carried();
     fixture.kube.onWrite(({ body }) => {
       if ((body as { spec?: { suspend?: boolean } }).spec?.suspend !== false) return;
@@ -80,7 +80,7 @@ describe("step flip where Flux cannot apply the values (F54)", () => {
     assert.equal((await fixture.run(flip)).result, "done");
   });
 
-  it("holds the HelmRelease again though the API server fails for a moment just then (F12, F53)", async () => {
+  it("retries suspending the HelmRelease if the API server fails briefly (F12, F53)", async () => {
     const fixture = await carried();
     let failures = 0;
     fixture.kube.answer("mergePatch", RELEASE, (_path, _query, body) => {

@@ -21,7 +21,7 @@ const KEYS = { "unseal-key": base64(NEW_KEY), "root-token": base64(NEW_TOKEN) };
 const OLD = { "unseal-key": base64("old-key-of-the-store-before"), "root-token": base64("old-token-before") };
 const ESCROW = "/api/v1/namespaces/openbao/secrets/openbao-unseal-before-reseed";
 
-describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazards H6, I49), with a fake sops", () => {
+describe("step git-keys, which keeps a SOPS-encrypted copy of the key Secret in Git (hazards H6, I49),", () => {
   let sops: FakeSops;
   let made: LandingCheckout;
   let empty: EmptyStoreFixture;
@@ -62,7 +62,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.deepEqual(made.git("log", "--all", "--format=%s", "--", FILE), "", head);
   }
 
-  it("writes the new keys as one commit of its own, reads them back, and finds itself done afterwards", async () => {
+  it("commits the new keys in a separate commit, verifies them, and finds nothing to do the second time", async () => {
     const { result, observed } = await run();
     assert.equal(result, "done");
     assert.deepEqual([observed["compared"], observed["recipients"], observed["file"]], [true, 1, FILE]);
@@ -75,7 +75,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
   });
 
-  it("writes nothing once its Lease is lost (F9, F10)", async () => {
+  it("commits nothing once it has lost its Lease (F9, F10)", async () => {
     let looks = 0;
     const assertHeld = () =>
       ++looks === 1 ? Promise.resolve() : Promise.reject(new Error("lost the Lease"));
@@ -84,17 +84,17 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("log", "--all", "--format=%s", "--", FILE), "");
   });
 
-  it("gives the keys to sops on standard input alone: they are in no argument, environment, file or log", async () => {
+  it("passes the keys to sops only on standard input, so that they appear in no argument, environment, file or log", async () => {
     await run();
     const secrets = [NEW_KEY, NEW_TOKEN].flatMap(encodingsOf);
     const said = [JSON.stringify(sops.calls()), JSON.stringify(empty.kube.writes), ...empty.said].join("\n");
     assert.ok(sops.calls().length >= 2);
     for (const secret of secrets) assert.equal(said.includes(secret), false, secret);
-    // The whole checkout with Git's own folder: objects, index, what a draft would have left.
+    // This includes the .git folder, with its objects, its index and any temporary files.
     assert.deepEqual(filesWith(secrets, [made.dir]), []);
   });
 
-  it("shows encryption neither the user's identity nor recipients from the environment", async () => {
+  it("encrypts with the checkout's .sops.yaml, and passes no SOPS_ environment variables to sops", async () => {
     process.env["SOPS_AGE_RECIPIENTS"] = "age1somebodyelse";
     await run();
     const encrypting = sops.calls().filter(({ argv }) => argv.includes("encrypt"));
@@ -103,7 +103,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.deepEqual(encrypting[0]!.argv.slice(0, 2), ["--config", join(made.plan.checkout, ".sops.yaml")]);
   });
 
-  it("writes over a copy of the store before, and keeps what else is in it", async () => {
+  it("replaces a copy that has the keys of the old store in a second commit", async () => {
     live(OLD);
     await run();
     live(KEYS);
@@ -112,7 +112,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "2");
   });
 
-  it("refuses a copy of a third generation by name, before anything", async () => {
+  it("refuses, and names the file, if the copy has neither the old keys nor the new ones", async () => {
     live({ "unseal-key": base64("a-third-key-of-nobody"), "root-token": base64("a-third-token") });
     await run();
     live(KEYS);
@@ -120,7 +120,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
   });
 
-  it("without an identity says that the content was not compared, and knows its own file again", async () => {
+  it("reports that it could not compare the content if the user cannot decrypt it, and still finds nothing to do the second time", async () => {
     sops.holdIdentity(false);
     const { observed } = await run();
     assert.equal(observed["compared"], false);
@@ -128,7 +128,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "1");
   });
 
-  it("killed between its file and the commit: the next run commits what the journal announced", async () => {
+  it("commits the file that an interrupted run had written but not yet committed", async () => {
     await run();
     const text = readFileSync(join(made.plan.checkout, FILE), "utf8");
     made.git("reset", "--quiet", "--hard", "HEAD~1");
@@ -139,7 +139,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(made.git("show", `HEAD:${FILE}`), text.trim());
   });
 
-  it("commits no copy that a killed run left of the keys before these", async () => {
+  it("commits the current keys, and not the uncommitted file of an interrupted run, if the keys have changed since", async () => {
     const keysOf = (digit: string) => ({ ...KEYS, "unseal-key": base64(digit.repeat(64)) });
     sops.holdIdentity(false);
     live(keysOf("a"));
@@ -154,7 +154,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal((await run("migrate")).observed["compared"], true);
   });
 
-  it("does not take somebody's own uncommitted file for its own", async () => {
+  it("refuses, and leaves the file unchanged, if the user has uncommitted changes in it", async () => {
     await run();
     writeFileSync(join(made.plan.checkout, FILE), "kind: Secret # mine\n");
     live({ "unseal-key": base64("again-new-keys-here"), "root-token": base64("again") });
@@ -174,20 +174,20 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     ["quotes-input", /the error message of sops is not shown, because it quotes the input/],
   ];
   for (const [fault, words] of faults) {
-    it(`writes nothing when sops ${fault}`, async () => {
+    it(`refuses and commits nothing if sops produces bad output (${fault})`, async () => {
       sops.misbehave(fault);
       await refuses(words);
     });
   }
 
-  it("refuses without rules in the checkout, whatever lies above it", async () => {
+  it("refuses if the checkout has no .sops.yaml, even if a folder above the checkout has one", async () => {
     made.git("rm", "--quiet", ".sops.yaml");
     made.commitAll();
     writeFileSync(join(made.dir, ".sops.yaml"), RULES);
     await refuses(/no \.sops\.yaml in its folder, or in one above/);
   });
 
-  it("refuses a path that git ignores: what lies there is in no commit, and is left alone", async () => {
+  it("refuses a path that Git ignores, and leaves the existing file unchanged", async () => {
     put(".gitignore", "unseal.sops.yaml\n");
     const path = join(made.plan.checkout, FILE);
     mkdirSync(dirname(path), { recursive: true });
@@ -196,14 +196,14 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     assert.equal(readFileSync(path, "utf8"), "mine\n");
   });
 
-  it("refuses a folder that is a link: it could lead out of the checkout", async () => {
+  it("refuses a folder that is a symbolic link, because it could lead out of the checkout", async () => {
     symlinkSync(made.dir, join(made.plan.checkout, "k8s/openbao"));
     made.git("add", "k8s/openbao");
     made.commitAll();
     await refuses(/this is not a folder\. Through a link/);
   });
 
-  it("says which program is missing", async () => {
+  it("says that sops must be installed if it is not on PATH", async () => {
     const { PATH } = process.env;
     process.env["PATH"] = "/usr/bin:/bin";
     try {
@@ -213,7 +213,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     }
   });
 
-  describe("which a runner's clone may take with it: git.push", () => {
+  describe("with a remote repository,", () => {
     const origin = () => join(made.dir, "origin.git");
     const there = () => gitIn(origin())("for-each-ref", "--format=%(objectname)", "refs/heads/openbao-raft");
     const here = () => made.git("rev-parse", "openbao-raft");
@@ -224,7 +224,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
       made.git("remote", "add", "origin", origin());
     });
 
-    it("set to false, says that the new keys are committed in this clone only, and pushes nothing", async () => {
+    it("pushes nothing if git.push is false, and says that the new keys are committed only in this clone", async () => {
       push = false;
       await run();
       assert.match(empty.said.join("\n"), /committed in this clone only\. Push branch openbao-raft/);
@@ -232,7 +232,7 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     });
 
     for (const held of [true, false])
-      it(`pushes what a run that died after its commit has left, ${held ? "with" : "without"} an identity`, async () => {
+      it(`pushes the commit that an interrupted run left unpushed, ${held ? "with" : "without"} an identity that can decrypt it`, async () => {
         sops.holdIdentity(held);
         let looks = 0;
         const assertHeld = () => (++looks < 3 ? Promise.resolve() : Promise.reject(new Error("died")));
@@ -244,12 +244,12 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
         assert.equal((await run()).result, "already-done");
       });
 
-    it("holds with the remote's words where it takes no push", async () => {
+    it("fails with the remote's message if the remote rejects the push", async () => {
       putHook(origin(), "pre-receive", "echo protected >&2\nexit 1");
       await assert.rejects(run(), /origin did not accept branch openbao-raft \(.*protected/);
     });
 
-    it("goes on from the pushed branch in another clone, which has none of that name", async () => {
+    it("continues from the pushed branch in a clone that has no local branch of that name", async () => {
       await run();
       made.git("switch", "--quiet", "main");
       made.git("branch", "--quiet", "-D", "openbao-raft");
@@ -258,8 +258,8 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
     });
   });
 
-  describe("where the keys stay valid (carry migrate)", () => {
-    it("only compares: an equal copy is done, and nothing is written", async () => {
+  describe("with migration method migrate, which keeps the keys,", () => {
+    it("commits nothing if the copy equals the key Secret", async () => {
       await run();
       const head = made.git("rev-parse", "openbao-raft");
       const { result, observed } = await run("migrate");
@@ -267,14 +267,14 @@ describe("step git-keys: the key Secret's copy in Git, encrypted by SOPS (hazard
       assert.equal(made.git("rev-parse", "openbao-raft"), head);
     });
 
-    it("refuses a missing copy and one of another generation, by name", async () => {
+    it("refuses if the copy is missing, or has other keys than the key Secret", async () => {
       await refuses(/Git has no file "k8s\/openbao\/unseal\.sops\.yaml"/, "migrate");
       await run();
       live(OLD);
       await assert.rejects(run("migrate"), /in Git has other keys than Secret/);
     });
 
-    it("refuses a copy whose key lies in the open", async () => {
+    it("refuses a copy whose unseal key is not encrypted", async () => {
       const text = JSON.stringify({ kind: "Secret", metadata: { name: "openbao-unseal" }, data: KEYS });
       mkdirSync(join(made.plan.checkout, "k8s/openbao"));
       put(FILE, text);

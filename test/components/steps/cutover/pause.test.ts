@@ -7,13 +7,13 @@ import { StepFixture, RAFT_VALUES, RELEASE } from "../../../support/fixtures/ste
 import { OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 
-describe("step pause refuses before it writes", () => {
-  it("pause: it serves from Raft, and a lost journal tells of no landing: nobody would resume Flux (hazard F5)", () =>
+describe("step pause refuses before it writes anything", () => {
+  it("if the server already runs on Raft and the journal is lost, because nothing would resume Flux (hazard F5)", () =>
     refusesToAct(pause, new StepFixture("pause").onRaft().release(RAFT_VALUES).statefulSet(3), "F5"));
 });
 
-describe("pause", () => {
-  it("records the old values before anything else can change them", async () => {
+describe("step pause", () => {
+  it("records the old Helm values in an annotation of the HelmRelease", async () => {
     const fixture = new StepFixture("pause").release(OLD_VALUES);
     await fixture.run(pause);
     const { annotations } = fixture.kube.peek<KubeObject>(RELEASE)!.metadata!;
@@ -23,6 +23,6 @@ describe("pause", () => {
     });
   });
 
-  it("takes no Raft values for the old ones", () =>
+  it("does not record values that select Raft as the old values", () =>
     assert.deepEqual(valuesRecord(fluxRelease({ spec: { values: RAFT_VALUES } })), {}));
 });

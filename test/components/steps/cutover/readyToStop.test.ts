@@ -16,7 +16,7 @@ import { conceal } from "../../../../components/openbao/keys/concealed";
 
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
 
-describe("what a restore needs is looked at while the old server serves", () => {
+describe("step stop, before a restore or a reseed,", () => {
   const folder = tempFolder("ready-to-stop");
   let jobVolumes: (string | undefined)[] = [];
 
@@ -27,11 +27,11 @@ describe("what a restore needs is looked at while the old server serves", () => 
     readonly listener?: string;
     readonly key?: string;
     readonly tools?: number;
-    /** Where the Raft store lies; its volume is mounted at /openbao/data. */
+    /** The path of the Raft store. Its volume is mounted at /openbao/data. */
     readonly store?: string;
   }
 
-  /** Runs the stop. @returns why not, and whether the server was stopped */
+  /** Runs step stop. Returns the message of its refusal, if any, and whether it stopped the server. */
   async function stopping(one: Case): Promise<{ why: string; stopped: boolean }> {
     jobVolumes = [];
     const { method = "restore", file = join(folder, "source.snap"), seconds = 1, tools = 0 } = one;
@@ -63,56 +63,64 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
   }
 
   for (const method of ["restore", "restore-file", "reseed"] as const)
-    it(`and where all of it is there the server is stopped (carry: ${method})`, async () =>
+    it(`stops the server if all its checks pass (carry: ${method})`, async () =>
       assert.deepEqual(await stopping({ method }), { why: "", stopped: true }));
 
-  it("and no Job asks for its volume, which it may have to itself (ReadWriteOncePod, F37)", async () => {
+  it("runs its checks in Jobs that do not mount the data volume, which may be ReadWriteOncePod (F37)", async () => {
     await stopping({ method: "reseed" });
     assert.deepEqual(new Set(jobVolumes), new Set([undefined]));
   });
 
   const refused: [title: string, one: Case, says: RegExp][] = [
     [
-      "a key that was changed since stage backup (F26)",
+      "the unseal key has changed since stage backup (F26)",
       { key: "0d".repeat(32) },
       /\[F26\]\n.*from its backup copy:\n {2}kubectl --context eu -n openbao get secret openbao-unseal-kept-1 [^]*Move ".*source\.snap" away, and repeat stage backup/,
     ],
     [
-      "the same before a snapshot at hand is restored, which the new key does not open (F26)",
+      "the unseal key has changed and does not decrypt the existing snapshot file (F26)",
       { method: "restore-file", key: "0d".repeat(32) },
       /\[F26\]\n[^]*rekeyed since then, .*\nSet openbao-migration:snapshot\.file to a snapshot that was taken with the new keys/,
     ],
-    ["an image without a tool of the Jobs (I18)", { tools: 29 }, /lacks a tool.*find.*\[F82\]$/],
     [
-      "a Raft store in a folder of its volume, which would be neither copied nor set aside (I18)",
+      "the image lacks a tool that the Jobs of a restore need (I18)",
+      { tools: 29 },
+      /lacks a tool.*find.*\[F82\]$/,
+    ],
+    [
+      "the Raft store is in a subfolder of the volume, where it would be neither copied nor moved aside (I18)",
       { store: "/openbao/data/store" },
       /is in "\/openbao\/data\/store", but must be at the root of the data volume, "\/openbao\/data".*\[I18\]\n[^]*openbao-migration:carry none$/,
     ],
-    ["the same before a reseed (I18)", { tools: 29, method: "reseed" }, /\[F82\]$/],
     [
-      "a folder that takes no snapshot (F65)",
+      "the image lacks a tool that the Jobs of a reseed need (I18)",
+      { tools: 29, method: "reseed" },
+      /\[F82\]$/,
+    ],
+    [
+      "the snapshot's folder is not writable (F65)",
       { file: "/nowhere/source.snap" },
       /no file can be written in the folder "\/nowhere".*\[F65\]$/,
     ],
     [
-      "a snapshot at hand that lies on another machine (F28)",
+      "the snapshot file to restore is not on this machine (F28)",
       { method: "restore-file", file: "/nowhere/source.snap" },
       /there is no snapshot at "\/nowhere\/source\.snap" on this machine\..*\[F85\]$/,
     ],
     [
-      "a snapshot that takes longer to send than the listener waits (F14)",
+      "uploading the snapshot would take longer than the listener's read timeout (F14)",
       { seconds: 40 },
       /took 40 s to download.* after 30 s.*\[F14\]\n.*http_read_timeout = "3m"[^]* edit configmap openbao-config\n[^]*delete pod openbao-0$/,
     ],
   ];
   for (const [title, one, says] of refused)
-    it(`${title} stops the run, and no server`, async () => {
+    it(`refuses and leaves the server running if ${title}`, async () => {
       const { why, stopped } = await stopping(one);
       assert.match(why, says);
       assert.equal(stopped, false);
     });
 
   for (const timeout of ['"1m20s"', "80"])
-    it(`a listener that waits for ${timeout} takes that snapshot (F14)`, async () =>
+    it(`accepts a snapshot that takes 40 seconds to transfer if the listener's http_read_timeout is ${timeout} (F14)`, async () =>
       assert.equal((await stopping({ seconds: 40, listener: `http_read_timeout = ${timeout}` })).why, ""));
 });

@@ -12,36 +12,36 @@ import { prints } from "../../../support/printed";
 const served = async (fixture: StepFixture) =>
   mayHaveServed(fixture.context, await readServerState(fixture.context));
 
-describe("a server that was started by hand between the carry and the flip (hazard F68)", () => {
-  it("is not supposed where nothing was scaled since", async () => {
+describe("between step carry and step flip, when the old server may have been started by hand (hazard F68),", () => {
+  it("the copy counts as current if the StatefulSet has not been scaled since", async () => {
     assert.equal(await served(await carried()), false);
   });
 
-  it("is seen while it runs", async () => {
+  it("the copy counts as outdated if the old server's pod is running", async () => {
     assert.equal(await served((await carried()).pod0("rev-1")), true);
   });
 
-  it("is seen by the StatefulSet's generation when it was stopped again", async () => {
+  it("the copy counts as outdated if the StatefulSet's generation shows that the server was started and stopped again", async () => {
     assert.equal(await served((await carried()).statefulSet(1).statefulSet(0)), true);
   });
 
-  it("is seen where the journal does not tell the generation", async () => {
+  it("the copy counts as outdated if the journal does not have the StatefulSet's generation", async () => {
     const fixture = new StepFixture("flip").release(RAFT_VALUES, true).stopped();
     assert.equal(await served(await fixture.done("carry")), true);
   });
 
-  it("is no matter once the data is on Raft", async () => {
+  it("the copy counts as current if the running server already uses Raft", async () => {
     assert.equal(await served((await carried()).pod0("rev-2").onRaft()), false);
   });
 
-  it("is stopped by step flip, and what it took is carried over before the values are applied", async () => {
+  it("step flip stops a running old server and copies the data again before Flux applies the values", async () => {
     const fixture = (await carried()).statefulSet(1).pod0("rev-1");
     const acts: string[] = [];
     fixture.kube.onWrite(({ verb, path, body }) => {
       if (path === `${STATEFUL_SET}/scale`) fixture.stopped();
       if (verb === "create" && (body as KubeObject).metadata?.name === "openbao-raft-carry")
         acts.push("carry");
-      // Flux's part: it applies once the HelmRelease is let go.
+      // Simulates Flux, which applies the values as soon as the HelmRelease is resumed.
       const { spec } = body as { spec?: { suspend?: boolean } };
       if (spec?.suspend !== false) return;
       acts.push("applied");
@@ -52,7 +52,7 @@ describe("a server that was started by hand between the carry and the flip (haza
   });
 
   for (const storageType of ["file", "raft"])
-    it(`leaves it to the copy's Job alone to find that server's writes: ${storageType}`, async () => {
+    it(`repeating the copy creates the copy Job and no other Job if the running server's storage is ${storageType}`, async () => {
       const fixture = jobsEnd((await carried()).statefulSet(1).pod0("rev-1"), 0, { entries: 5 });
       if (storageType === "raft") fixture.onRaft();
       const made: unknown[] = [];
@@ -64,7 +64,7 @@ describe("a server that was started by hand between the carry and the flip (haza
       assert.deepEqual(made, ["openbao-raft-carry"]);
     });
 
-  it("may not have been carried at all where the journal is lost: it is, before a Raft server starts (F5, F40)", async () => {
+  it("step flip copies the data before Flux applies the values if the journal is lost (F5, F40)", async () => {
     const fixture = jobsEnd(new StepFixture("flip").release(RAFT_VALUES, true).stopped(), 0, {
       entries: 5,
     });
@@ -78,7 +78,7 @@ describe("a server that was started by hand between the carry and the flip (haza
     assert.deepEqual(acts.slice(0, 2), ["carry", "applied"]);
   });
 
-  it("is not taken by step carry for the pod on Raft that starts", async () => {
+  it("step carry does not mistake a running old server for the starting Raft pod, and says how to stop it", async () => {
     const fixture = (await carried()).statefulSet(1).pod0("rev-1");
     await assert.rejects(
       fixture.run(carry),

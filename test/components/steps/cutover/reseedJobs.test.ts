@@ -27,7 +27,7 @@ describe("step reseed-jobs", () => {
     return one;
   }
 
-  it("runs a suspended CronJob's template once, and not again", async () => {
+  it("does not run a suspended CronJob's template a second time, even if the journal is lost", async () => {
     const one = await withJob("Complete");
     const context = one.on("reseed", { reseed: { jobs: [job], discard: [] } });
     await runPhases(reseedJobs, context);
@@ -38,7 +38,7 @@ describe("step reseed-jobs", () => {
     assert.deepEqual(made, []);
   });
 
-  it("runs it again for the store of another reseed: a Job that is complete has filled the one before (I48)", async () => {
+  it("runs a completed Job again after a later reseed has created another store (I48)", async () => {
     const one = await withJob("Complete");
     const context = one.on("reseed", { reseed: { jobs: [job], discard: [] } });
     await runPhases(reseedJobs, context);
@@ -49,7 +49,7 @@ describe("step reseed-jobs", () => {
     assert.equal(made.length, 1);
   });
 
-  it("runs a Job that its TTL has removed since from the copy that reseed-check has kept, which goes then (I48)", async () => {
+  it("runs a Job that its TTL has deleted from the copy that step reseed-check kept, and then deletes that copy (I48)", async () => {
     const one = await withJob("Complete");
     const reseed = { jobs: [{ kind: "Job" as const, name: "seed", rebuilds: [] }], discard: [] };
     const context = one.on("reseed", { reseed });
@@ -68,7 +68,7 @@ describe("step reseed-jobs", () => {
     assert.equal(one.kube.peek(`${BATCH}/jobs/reseed-of-seed`), undefined);
   });
 
-  it("stops no server for a Job that is gone, and of which no copy was kept (I48)", async () => {
+  it("is never reached if a named Job is gone and has no copy, because step reseed-check refuses first (I48)", async () => {
     const one = await withJob("Complete");
     const reseed = { jobs: [{ kind: "Job" as const, name: "seed", rebuilds: [] }], discard: [] };
     await assert.rejects(
@@ -77,7 +77,7 @@ describe("step reseed-jobs", () => {
     );
   });
 
-  it("runs a Job that the config names since, and none a second time (I48)", async () => {
+  it("runs only the new Job if the config names an additional one after the step was done (I48)", async () => {
     const one = await withJob("Complete");
     await one.done("reseed-jobs", { jobs: ["seed"] });
     const jobs = [job, { ...job, name: "seed" }];
@@ -88,7 +88,7 @@ describe("step reseed-jobs", () => {
     assert.equal((await runPhases(reseedJobs, context)).result, "already-done");
   });
 
-  it("does not call a failed Job the end of it (I24)", async () => {
+  it("fails if one of the user's Jobs fails (I24)", async () => {
     const one = await withJob("Failed");
     const context = one.on("reseed", { reseed: { jobs: [job], discard: [] } });
     await refuses(runPhases(reseedJobs, context), "F94");

@@ -23,11 +23,13 @@ const silent = () => new OpenBaoUnreachable("openbao-0: silent", { cause: new No
 
 describe("step restore", () => {
   let empty: EmptyStoreFixture;
-  /** By the runs of all tests. */
+  /** The output of every run in this `describe` block. */
   const told: string[] = [];
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 
-  /** Runs the step, and keeps all that it tells anybody: log lines, result or error, and writes to the cluster. */
+  /**
+   * Runs the step, and collects all its output: log lines, the result or error, and writes to the cluster.
+   */
   async function run(other: Partial<AnyContext> = {}) {
     try {
       const result = await runPhases(restore, { ...empty.context, ...other });
@@ -41,7 +43,7 @@ describe("step restore", () => {
     }
   }
 
-  /** Dies at the first request or reply that fits, as a lost runner would. */
+  /** Interrupts the run once, just before or just after this request to the server. */
   function dieAt(when: "before" | "after", request: string): void {
     let died = false;
     empty.server[when].push((name) => {
@@ -51,7 +53,7 @@ describe("step restore", () => {
     });
   }
 
-  it("ends with the snapshot's cluster, opened by the stored key, after one init; the key Secret was only read (H1)", async () => {
+  it("initialises once, restores the snapshot and unseals it with the stored key, without changing the key Secret (H1)", async () => {
     const before = empty.secretVersion;
     const { observed } = await run();
     assert.equal(observed["clusterId"], "source");
@@ -61,14 +63,14 @@ describe("step restore", () => {
     assert.equal(empty.claim?.["state"], "kept");
   });
 
-  it("claims before it calls init (F8, F51)", async () => {
+  it("records its claim to initialise the server before it sends the init request (F8, F51)", async () => {
     empty.server.before.push((name) => {
       if (name === "PUT /v1/sys/init") assert.equal(empty.claim?.["state"], "calling");
     });
     await run();
   });
 
-  it("finds itself done when it runs again", async () => {
+  it("finds nothing to do the second time", async () => {
     await run();
     assert.equal((await run()).result, "already-done");
     assert.equal(empty.server.inits, 1);
@@ -81,24 +83,25 @@ describe("step restore", () => {
     ["after", "PUT /v1/sys/unseal", 2],
     ["before", "POST /v1/sys/storage/raft/snapshot-force", 2],
   ] as const) {
-    it(`died ${when} ${request}: the next run empties only its own store, and ends equal (F1, F15)`, async () => {
+    it(`restores the snapshot in the next run, and discards only its own temporary store, if it was interrupted ${when} ${request} (F1, F15)`, async () => {
       dieAt(when, request);
       await assert.rejects(run());
       assert.equal((await run()).observed["clusterId"], "source");
       assert.equal(empty.server.inits, inits);
       assert.equal(empty.wipes, inits - 1);
-      // One whose keys it was given is nobody else's, and would fill the volume with each try (F33).
+      // A store whose keys the step received is certainly its own, and is deleted. Keeping it would fill the
+      // volume a little more with each attempt (F33).
       assert.equal(empty.aside.size, when === "after" && request === "PUT /v1/sys/init" ? 1 : 0);
     });
   }
 
-  it("died after the restore: the next run gives the stored key, and takes nothing away (F13, I21)", async () => {
+  it("finishes with the stored key, and discards nothing, if the restore request fails after the server has restored the snapshot (F13, I21)", async () => {
     dieAt("after", "POST /v1/sys/storage/raft/snapshot-force");
     assert.equal((await run()).observed["clusterId"], "source");
     assert.equal(empty.wipes, 0);
   });
 
-  it("died right after the unseal with the stored key: nothing was removed", async () => {
+  it("finishes in the next run, and discards nothing, if the server went down right after the unseal with the stored key", async () => {
     let unseals = 0;
     empty.server.after.push((name) => {
       if (name === "PUT /v1/sys/unseal" && ++unseals === 2) {
@@ -112,7 +115,7 @@ describe("step restore", () => {
     assert.equal(empty.wipes, 0);
   });
 
-  describe("once clients write to the restored store, and the journal was not told of its end", () => {
+  describe("after a run that restored the store but did not record that in the journal,", () => {
     beforeEach(async () => {
       const journal = Object.create(empty.context.journal) as typeof empty.context.journal;
       journal.append = (entry) =>
@@ -131,29 +134,31 @@ describe("step restore", () => {
       });
     }
 
-    it("a key that is lost on its way takes nothing away: it is given again (F13, I21)", async () => {
+    it("sends the unseal key again, and discards nothing, if the connection breaks during the unseal (F13, I21)", async () => {
       loseUnseals(2);
       assert.equal((await run()).observed["clusterId"], "source");
       assert.equal(empty.wipes, 0);
     });
 
-    it("a server that cannot be unsealed is waited for, and never emptied (F14)", async () => {
+    it("times out, and does not discard the store, if no unseal request reaches the server (F14)", async () => {
       loseUnseals(Infinity);
       await assert.rejects(run(), /waited .* for openbao-0 to be unsealed.*cut/);
       assert.equal(empty.wipes, 0);
     });
 
-    it("a store that the stored key does not open is refused, and never emptied (F26)", async () => {
+    it("refuses, and does not discard the store, if the stored key does not unseal it (F26)", async () => {
       empty.server.store = { ...empty.server.store!, key: "of-another-time" };
       await refuses(run(), "F26", /nothing was removed/);
       assert.equal(empty.wipes, 0);
     });
   });
 
-  describe("died while the store of a lost init was taken away, so that nothing starts the server (F1)", () => {
+  describe("after a run that stopped the server to discard a store with lost keys, and was then interrupted (F1),", () => {
     const SCALE = /statefulsets\/openbao\/scale$/;
 
-    /** The second run dies right after its first write to `path`. */
+    /**
+     * Loses the keys of the first run, and interrupts the second run right after its first write to `path`.
+     */
     async function diesAfter(path: RegExp): Promise<void> {
       dieAt("after", "PUT /v1/sys/init");
       await assert.rejects(run());
@@ -168,8 +173,16 @@ describe("step restore", () => {
     }
 
     for (const [when, path, wipes] of [
-      ["before it was touched: it is looked at again", SCALE, 1],
-      ["when it may be half there: the rest goes before a server starts on it", /\/jobs$/, 2],
+      [
+        "starts the server, discards the store and restores the snapshot if the discarding had not begun",
+        SCALE,
+        1,
+      ],
+      [
+        "finishes discarding the store before it starts the server if the store may be partly removed",
+        /\/jobs$/,
+        2,
+      ],
     ] as const)
       it(when, async () => {
         await diesAfter(path);
@@ -177,7 +190,7 @@ describe("step restore", () => {
         assert.equal(empty.wipes, wipes);
       });
 
-    it("and somebody has started and stopped a server since: nothing goes without a look at it", async () => {
+    it("refuses, and discards nothing more, if somebody has started a server and initialised another store since", async () => {
       await diesAfter(/\/jobs$/);
       empty.statefulSet(1).statefulSet(0);
       empty.server.store = THEIRS;
@@ -187,7 +200,7 @@ describe("step restore", () => {
     });
   });
 
-  it("a lost reply of init is no second init in the same run: it holds, and the next run makes the store anew (F15)", async () => {
+  it("refuses instead of initialising twice if the reply to the init request is lost, and the next run starts with a new store (F15)", async () => {
     empty.server.after.push((name) => {
       if (name === "PUT /v1/sys/init" && empty.server.inits === 1) throw new OpenBaoUnreachable("cut");
     });
@@ -197,7 +210,7 @@ describe("step restore", () => {
     assert.deepEqual([empty.server.inits, empty.wipes], [2, 1]);
   });
 
-  it("a vault-config Job initialises the empty server first: refused, nothing was removed (F57)", async () => {
+  it("refuses, and changes neither the store nor the key Secret, if another program has already initialised the server (F57)", async () => {
     empty.server.store = THEIRS;
     const keys = empty.secretVersion;
     await refuses(run(), "F57", /a setup Job of your own/);
@@ -205,7 +218,7 @@ describe("step restore", () => {
     assert.equal(empty.secretVersion, keys, "the key Secret is as it was");
   });
 
-  it("a Job initialises it between our look and our call: no second init (F57)", async () => {
+  it("refuses, and discards nothing, if another program initialises the server between the step's check and its init request (F57)", async () => {
     empty.server.before.push((name) => {
       if (name === "PUT /v1/sys/init") empty.server.store = THEIRS;
     });
@@ -216,7 +229,7 @@ describe("step restore", () => {
   });
 
   for (const sealed of [false, true])
-    it(`a Job initialises it while the snapshot is read, ${sealed ? "sealed" : "unsealed"}: neither taken for the restored store nor away (F57)`, async () => {
+    it(`refuses, and keeps the ${sealed ? "sealed" : "unsealed"} store that another program initialises while the snapshot is being read (F57)`, async () => {
       const keys = () => {
         empty.server.store ??= THEIRS;
         empty.server.sealed = sealed;
@@ -226,7 +239,7 @@ describe("step restore", () => {
       assert.deepEqual([empty.server.store?.key, empty.wipes], ["theirs", 0]);
     });
 
-  it("a stranger's unsealed store is never emptied, though an old claim is there (F57)", async () => {
+  it("does not discard another program's unsealed store, even if an interrupted run had claimed the initialisation (F57)", async () => {
     empty.kube.put(CLAIM, { data: { state: "calling", holder: "dead", pod: "openbao-0" } });
     empty.server.store = THEIRS;
     empty.server.sealed = false;
@@ -234,7 +247,7 @@ describe("step restore", () => {
     assert.equal(empty.wipes, 0);
   });
 
-  it("the key Secret is written over while the store is empty: it stops before the restore (F26)", async () => {
+  it("refuses before it sends the snapshot if somebody overwrites the key Secret during the init (F26)", async () => {
     empty.server.after.push((name) => {
       if (name === "PUT /v1/sys/init")
         empty.kube.put(KEY_SECRET, {
@@ -246,30 +259,30 @@ describe("step restore", () => {
     assert.equal(empty.server.requests.includes("POST /v1/sys/storage/raft/snapshot-force"), false);
   });
 
-  it("another file lies under the snapshot's name: refused before the init (F64)", async () => {
+  it("refuses before it initialises the server if the snapshot file was replaced by another one (F64)", async () => {
     writeFileSync(empty.file, packed(snapshotParts()));
     await refuses(run(), "F85");
     assert.equal(empty.server.inits, 0);
   });
 
-  it("the stored key does not open the snapshot: refused before the init (F29)", async () => {
+  it("refuses before it initialises the server if the stored key does not decrypt the snapshot (F29)", async () => {
     empty.kube.put(KEY_SECRET, keySecretOf("other-key-of-another-cluster", "t"));
     await refuses(run(), "F29");
     assert.equal(empty.server.inits, 0);
   });
 
-  it("the old store was not set aside: refused (F19)", async () => {
+  it("refuses if the old store was not moved aside (F19)", async () => {
     const bare = new EmptyStoreFixture("restore");
     await refuses(bare.run(restore), "F72");
     assert.equal(bare.server.inits, 0);
   });
 
-  it("more than one replica is asked for: an init could meet another's (F51)", async () => {
+  it("refuses if the StatefulSet has more than one replica, because two servers could be initialised at once (F51)", async () => {
     empty.statefulSet(3);
     await refuses(run(), "I35");
   });
 
-  it("another run took the claim meanwhile: no init by this one (F8, F51)", async () => {
+  it("does not initialise the server if another run has just claimed the initialisation (F8, F51)", async () => {
     empty.kube.answer("create", /configmaps$/, (_path, _query, body) => {
       if ((body as { metadata?: { name?: string } }).metadata?.name !== "openbao-raft-migration-init")
         return undefined;
@@ -281,14 +294,14 @@ describe("step restore", () => {
     assert.equal(empty.server.inits, 0);
   });
 
-  it("a store that was restored and is lost since is not made anew in silence (I2)", async () => {
+  it("refuses to initialise again if the store that it had restored has disappeared (I2)", async () => {
     await run();
     empty.server.store = undefined;
     await refuses(run(), "F9");
     assert.equal(empty.server.inits, 1);
   });
 
-  it("the Lease is lost before the init call: no init (F10)", async () => {
+  it("does not initialise the server if it loses its Lease just before the init request (F10)", async () => {
     const fence = {
       ...empty.context.lease,
       assertHeld: () =>
@@ -298,9 +311,9 @@ describe("step restore", () => {
     assert.equal(empty.server.inits, 0);
   });
 
-  // Mocha runs it after all of the above.
-  describe("in every run above, however it ended", () => {
-    it("told no temporary key or token to a log, an error, the journal or the cluster (H1)", () => {
+  // Mocha runs this block after all the tests above.
+  describe("in all its successful and failed test runs", () => {
+    it("never writes a temporary key or token to a log, an error, the journal or the cluster (H1)", () => {
       const holding = (texts: string[]) => told.filter((one) => texts.some((text) => one.includes(text)));
       assert.notDeepEqual(holding(["made-1"]), [], "the temporary cluster's id is told");
       assert.deepEqual(holding(["made-key-", "made-token-"].flatMap(encodingsOf)), []);
@@ -308,13 +321,14 @@ describe("step restore", () => {
   });
 });
 
-describe("a store that is being opened", () => {
-  it("is not taken for one that the stored key does not open (I3, F29)", async () => {
+describe("step restore, if the restored server does not answer for a while during its unseal,", () => {
+  it("waits and succeeds, instead of concluding that the stored key is wrong (I3, F29)", async () => {
     const empty = await new EmptyStoreFixture("restore").ready();
     let given = 0;
     let quiet = 0;
     empty.server.after.push((name) => {
-      // The second key is the stored one, given to the restored store: its reply is lost, and silence follows.
+      // The second unseal request gives the stored key to the restored store. Its reply is lost, and the next
+      // two status requests time out.
       if (name !== "PUT /v1/sys/unseal" || ++given !== 2) return;
       quiet = 2;
       throw silent();

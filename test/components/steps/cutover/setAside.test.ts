@@ -5,16 +5,16 @@ import { refuses, refusesToAct } from "../../../support/refuses";
 import { runPhases } from "../../../../components/steps/runStep";
 import { jobsEnd } from "../../../support/jobsEnd";
 
-describe("step set-aside refuses before it writes", () => {
-  it("set-aside: the server runs on that store (F22)", () =>
+describe("step set-aside refuses before it writes anything", () => {
+  it("if the server is still running on the old store (F22)", () =>
     refusesToAct(setAside, pausedOnRaft("set-aside"), "F22", "restore"));
 
-  it("set-aside: no snapshot of the stopped store is kept (H2)", () =>
+  it("if a restore has no snapshot of the stopped store yet (H2)", () =>
     refusesToAct(setAside, pausedOnRaft("set-aside").stopped(), "F72", "restore"));
 });
 
 describe("step set-aside (F67)", () => {
-  it("reads what the source is on before it is set aside", async () => {
+  it("records whether the old server used file storage or Raft before it moves the store", async () => {
     const fixture = new StepFixture("set-aside").release({}, true).stopped();
     await fixture.done("final-snapshot");
     for (const storage of ["file", "raft"] as const) {
@@ -24,13 +24,13 @@ describe("step set-aside (F67)", () => {
   });
 });
 
-describe("a Job of step set-aside that refuses", () => {
+describe("step set-aside, when its Job refuses,", () => {
   for (const [exitCode, hazard, movedNothing] of [
     [20, "F19", true],
     [21, "F93", true],
     [23, "F19", false],
   ] as const)
-    it(`is ${movedNothing ? "" : "not "}recorded as having moved nothing: exit code ${exitCode}`, async () => {
+    it(`${movedNothing ? "records" : "does not record"} in the journal that no file was moved if the Job's exit code is ${exitCode}`, async () => {
       const fixture = jobsEnd(pausedOnRaft("set-aside").stopped().rendered("raft"), exitCode, {
         problem: "x",
       });

@@ -17,12 +17,12 @@ const TRANSIT = [
 ] as const;
 const LARGE = ["file-copy", { largest: 2_000_000 }] as const;
 
-describe("a Raft config that was applied before the store was examined", () => {
+describe("a server config for Raft that was applied before the store was examined", () => {
   for (const [[step, facts], hazard, lacks] of [
     [TRANSIT, "F118", /lacks disable_cache[^]*were taken back/],
     [LARGE, "I13", /needs a max_entry_size[^]*were taken back/],
   ] as const)
-    it(`is taken back before the stop if the chart does not render the setting that it lacks (${hazard})`, async () => {
+    it(`is reverted, and the server is not stopped, if the chart does not render a setting that the store needs (${hazard})`, async () => {
       const fixture = await fixtures["paused"]!(new StepFixture("stop"));
       const recorded = await fixture.context.journal.done(step);
       await fixture
@@ -35,10 +35,30 @@ describe("a Raft config that was applied before the store was examined", () => {
     });
 
   for (const [title, [step, facts], config, input] of [
-    ["the cure", TRANSIT, 'storage "raft" {}\ndisable_cache = true', {}],
-    ["the user's own choice", TRANSIT, 'storage "raft" {}\ndisable_cache = false', {}],
-    ["the config key keepCache", TRANSIT, 'storage "raft" {}', { keepCache: true }],
-    ["the limit of an earlier release", LARGE, 'storage "raft" {\nmax_entry_size = "2097152"\n}', {}],
+    [
+      "disable_cache = true for a store with an affected transit mount",
+      TRANSIT,
+      'storage "raft" {}\ndisable_cache = true',
+      {},
+    ],
+    [
+      "the user's explicit disable_cache = false for a store with an affected transit mount",
+      TRANSIT,
+      'storage "raft" {}\ndisable_cache = false',
+      {},
+    ],
+    [
+      "the config key keepCache for a store with an affected transit mount",
+      TRANSIT,
+      'storage "raft" {}',
+      { keepCache: true },
+    ],
+    [
+      "the max_entry_size that an earlier release chose for a store with a large entry",
+      LARGE,
+      'storage "raft" {\nmax_entry_size = "2097152"\n}',
+      {},
+    ],
   ] as const)
     it(`is accepted with ${title}`, async () => {
       const { context } = await new StepFixture("stop").serverConfig(config).done(step, facts);

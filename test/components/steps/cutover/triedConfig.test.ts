@@ -16,7 +16,10 @@ const newChart: Chart = (config) =>
   `\n${typeof config === "string" ? config.trim() : JSON.stringify(config, null, 2)}`;
 const oldChart: Chart = (config) => `\ndisable_mlock = true${newChart(config)}`;
 
-/** The trial has passed with the first chart's rendering, and the second chart has rendered the values for Raft. */
+/**
+ * The trial migration has passed with the config as chart `before` renders it. Chart `after` has rendered the
+ * values for Raft.
+ */
 async function applied(config: string | object, before: Chart, after = before): Promise<StepFixture> {
   const fixture = new StepFixture("stop");
   const { kube, input } = fixture.context;
@@ -26,7 +29,7 @@ async function applied(config: string | object, before: Chart, after = before): 
   return fixture.serverConfig(after(await raftTarget(kube, input, live, {})));
 }
 
-describe("refuseUntriedConfig", () => {
+describe("refuseUntriedConfig, which compares the rendered server config with the one that the trial migration tested,", () => {
   for (const [title, config, chart] of [
     ["HCL", HCL, newChart],
     ["HCL on an old chart", HCL, oldChart],
@@ -39,7 +42,7 @@ describe("refuseUntriedConfig", () => {
       assert.deepEqual(fixture.kube.writes, []);
     });
 
-  it("asks OpenBao about another config, without the user's containers, and removes the Job", async () => {
+  it("has OpenBao test a differing config in a Job without the user's containers, and then removes the Job", async () => {
     const fixture = jobsEnd(await applied(HCL, newChart, oldChart), 0, { accepted: true });
     const volumeMounts = [{ name: "shared", mountPath: "/shared" }];
     const spec = {
@@ -55,7 +58,7 @@ describe("refuseUntriedConfig", () => {
     assert.equal(fixture.kube.peek(`${JOBS}/${TRIAL}`), undefined);
   });
 
-  it("asks OpenBao after the trial of an earlier release", async () => {
+  it("has OpenBao test the config in a Job if the trial was run by an earlier release, which recorded no config", async () => {
     const fixture = jobsEnd(await new StepFixture("stop").rendered("raft").done("trial"), 0, {});
     await refuseUntriedConfig(fixture.context);
     assert.equal(jobsMade(fixture, TRIAL), 1);
@@ -66,7 +69,7 @@ describe("refuseUntriedConfig", () => {
     ["a repeated JSON key", MAP, (value) => newChart(value).replace("{", '{"ui": true,')],
     ["text that cannot be parsed", MAP, oldChart],
   ] as [string, string | object, Chart][])
-    it(`refuses ${title} with OpenBao's reason (F114)`, async () => {
+    it(`refuses a config with ${title}, and reports OpenBao's reason (F114)`, async () => {
       const fixture = jobsEnd(await applied(config, newChart, chart), 25, { said: "its reason" });
       await assert.rejects(refuseUntriedConfig(fixture.context), { hazard: "F114", message: /its reason/ });
     });

@@ -23,8 +23,8 @@ async function failWith(context: AnyContext, error: Error = new Refused("no", "F
   throw error;
 }
 
-describe("a failure after the values for Raft were applied", () => {
-  it("takes them back, and the next run continues", async () => {
+describe("a failure between the apply of the values for Raft and the stop of the server", () => {
+  it("reverts the values, and the next run applies them again once the cause is fixed", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     annotated(fixture, valuesRecord(fluxRelease({ spec: { values: {} } })));
     const context = obeyed(fixture);
@@ -41,7 +41,7 @@ describe("a failure after the values for Raft were applied", () => {
     assert.equal(await rendersRaft(context), true);
   });
 
-  it("leaves the guard, which a rollback removes once", async () => {
+  it("leaves the guard on the volume, and step rollback-values removes it and then has nothing more to do", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("rollback-values")))
       .release(RAFT_VALUES, true)
       .rendered("raft");
@@ -54,7 +54,7 @@ describe("a failure after the values for Raft were applied", () => {
     assert.equal((await runPhases(rollbackValues, context)).result, "already-done");
   });
 
-  it("restores the ConfigMap if the user's tool has applied them, and a rollback still waits for that tool", async () => {
+  it("restores only the ConfigMap if the user's own tool applied the values, and a rollback still waits for that tool to revert them", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     const before = await renderedText(fixture.context);
     await keepFileConfig(fixture.context);
@@ -67,21 +67,21 @@ describe("a failure after the values for Raft were applied", () => {
 
   for (const [cause, error, isLeft] of [
     ["an unexpected error", new Error("no"), false],
-    ["a broken pause", new Refused("no", "F53"), true],
+    ["a refusal because somebody has ended the pause", new Refused("no", "F53"), true],
   ] as const)
-    it(`${isLeft ? "leaves them" : "takes them back"} after ${cause}`, async () => {
+    it(`${isLeft ? "keeps the values" : "reverts the values"} if it is ${cause}`, async () => {
       const fixture = await new ExternalFixture("stop").paused();
       await keepFileConfig(fixture.context);
       await withdrawAfter(fixture.applied().context, error);
       assert.equal(await rendersRaft(fixture.context), isLeft);
     });
 
-  it("warns against a restart if the config cannot be restored", async () => {
+  it("warns against restarting the server if the old config cannot be restored", async () => {
     const fixture = (await new ExternalFixture("stop").paused()).applied();
     await refuses(failWith(fixture.context), "F117", /DO NOT RESTART[^]*repair/);
   });
 
-  it("leaves them if the server is already on Raft", async () => {
+  it("does not revert the values if the server already runs on Raft", async () => {
     const fixture = await new ExternalFixture("stop").paused();
     await keepFileConfig(fixture.context);
     await refuses(failWith(fixture.applied().onRaft().context), "F117");

@@ -16,14 +16,14 @@ import { packed, snapshotParts } from "../../../../support/fixtures/snapshotFile
 const COPY = /jobs\/openbao-raft-final-snapshot$/;
 const SCALE = /statefulsets\/openbao\/scale$/;
 
-describe("a runner that dies with its disk once the source's store is set aside (F28)", () => {
+describe("step restore, if the machine with the snapshot files is lost after the old store was moved aside (F28),", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 
   const run = (step: Step = restore) =>
     runPhases(step, { ...empty.context, input: { ...empty.context.input, step: step.id } });
 
-  /** The run dies at that request to the server, and never runs again on its machine. */
+  /** Interrupts a run of step restore just before this request to the server. */
   async function diesAt(request: string): Promise<void> {
     empty.killAt("before", request);
     await assert.rejects(run(), /killed here/);
@@ -44,7 +44,7 @@ describe("a runner that dies with its disk once the source's store is set aside 
     ["an empty store", undefined],
     ["a store with a temporary key", "POST /v1/sys/storage/raft/snapshot-force"],
   ] as const)
-    it(`takes its snapshot again while the server rests, which runs on ${what}`, async () => {
+    it(`stops a server that runs on ${what}, takes the snapshot again from the old store, and restores it`, async () => {
       if (request !== undefined) await diesAt(request);
       empty.loseRunner();
       empty.copy.before.push(() => assert.equal(empty.server.up, false));
@@ -53,11 +53,11 @@ describe("a runner that dies with its disk once the source's store is set aside 
     });
 
   for (const [when, path] of [
-    ["after the stop", SCALE],
-    ["while the copy is served", /\/jobs$/],
-    ["before the journal names the new one", /configmaps\/openbao-raft-migration-journal$/],
+    ["after it stopped the server", SCALE],
+    ["while a test server ran on the old store", /\/jobs$/],
+    ["before the journal recorded the new snapshot", /configmaps\/openbao-raft-migration-journal$/],
   ] as const)
-    it(`died ${when}: the next run takes it again, and starts the server`, async () => {
+    it(`takes the snapshot again and restores it in the next run if a run was interrupted ${when}`, async () => {
       empty.loseRunner();
       let stopped = false;
       let died = false;
@@ -72,7 +72,7 @@ describe("a runner that dies with its disk once the source's store is set aside 
       await endsEqual();
     });
 
-  it("leaves a copy at work, which ends before the server starts: it may hold the volume on another node", async () => {
+  it("removes a leftover snapshot Job before it starts the server, because that Job may have the volume on another node", async () => {
     const at = "/apis/batch/v1/namespaces/openbao/jobs/openbao-raft-final-snapshot";
     empty.kube.put(at, {});
     empty.stopped();
@@ -83,7 +83,7 @@ describe("a runner that dies with its disk once the source's store is set aside 
     await endsEqual();
   });
 
-  it("has restored it, and clients write: the stored key is enough, and nothing is stopped", async () => {
+  it("finishes without stopping the server or taking a new snapshot if the snapshot was already restored", async () => {
     await diesAfterRestore();
     empty.loseRunner();
     empty.server.restart();
@@ -98,20 +98,20 @@ describe("a runner that dies with its disk once the source's store is set aside 
     await assert.rejects(runPhases(restore, { ...empty.context, journal }), /killed here/);
   }
 
-  it("is no reason to stop a server for another key than the one that was proved (F26)", async () => {
+  it("refuses without stopping the server if the key Secret has another key than the one that was tested (F26)", async () => {
     empty.loseRunner();
     empty.kube.put(KEY_SECRET, keySecretOf("x", "y"));
     await refuses(run(), "F26");
     assert.equal(written(SCALE), 0);
   });
 
-  it("takes Pulumi's state along, too: the steps before it have nothing to do", async () => {
+  it("needs no repeat of the steps snapshot and final-snapshot, which both report that they are already done", async () => {
     empty.loseRunner();
     for (const step of [snapshot, finalSnapshot]) assert.equal((await run(step)).result, "already-done");
   });
 });
 
-describe("a snapshot at hand that a run has sent, and died before it could say so", () => {
+describe("step restore, if a run was interrupted and the journal names a newer snapshot file by now,", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => {
     empty = await new EmptyStoreFixture("restore").ready();
@@ -129,7 +129,7 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
   const sent = () =>
     empty.server.requests.filter((one) => one === "POST /v1/sys/storage/raft/snapshot-force").length;
 
-  /** Stage backup has read another one since. */
+  /** Records that stage backup has read a newer snapshot file. */
   async function newer(): Promise<void> {
     const [file, bytes] = [join(empty.folder, "newer.snap"), packed(snapshotParts())];
     writeFileSync(file, bytes);
@@ -138,7 +138,7 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
     await empty.done("snapshot", { file, sha256 });
   }
 
-  it("is not taken for a newer one that is named by now: what is served is named, and kept (F30)", async () => {
+  it("refuses, names both files and keeps the store if the server has already restored the older snapshot (F30)", async () => {
     const journal = Object.create(empty.context.journal) as typeof empty.context.journal;
     journal.append = (entry) =>
       entry.beat === "done" ? Promise.reject(new Error("killed here")) : empty.context.journal.append(entry);
@@ -150,7 +150,7 @@ describe("a snapshot at hand that a run has sent, and died before it could say s
     assert.equal((await run()).observed["sha256"], empty.digest);
   });
 
-  it("gives way to the newer one where the server has never heard of it (F30)", async () => {
+  it("restores the newer snapshot if the older one never reached the server (F30)", async () => {
     empty.server.before.push((name) => {
       if (name.endsWith("/snapshot-force") && sent() <= 1) throw new Error("killed here");
     });

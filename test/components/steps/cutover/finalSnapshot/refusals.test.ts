@@ -9,7 +9,9 @@ import { StepFixture, RAFT_VALUES, JOBS, pausedOnRaft } from "../../../../suppor
 import { refusesToAct, refuses } from "../../../../support/refuses";
 import { tempFolder } from "../../../../support/tempFolder";
 
-/** The cluster at step final-snapshot; stage backup's snapshot has the given facts. */
+/**
+ * Returns the cluster at step final-snapshot. The journal records `facts` about the snapshot of stage backup.
+ */
 async function stopped(
   file: string,
   facts: object = {},
@@ -24,13 +26,13 @@ async function stopped(
   return { fixture, context: fixture.on("restore", { snapshot: { file, from: "source", maxAgeHours: 24 } }) };
 }
 
-describe("step final-snapshot refuses before it writes", () => {
-  it("final-snapshot: the server runs and takes writes (F22)", () =>
+describe("step final-snapshot refuses before it writes anything", () => {
+  it("if the server is still running and accepts writes (F22)", () =>
     refusesToAct(finalSnapshot, pausedOnRaft("final-snapshot"), "F22", "restore"));
 });
 
-describe("the copy that step final-snapshot starts (F17)", () => {
-  it("lies on the node's disk: Raft's files may be far larger than the state that is known", async () => {
+describe("the copy of the store that step final-snapshot makes (F17)", () => {
+  it("is on the node's disk even for a small snapshot, because Raft's files may be far larger than the snapshot", async () => {
     const { fixture, context } = await stopped(join(tmpdir(), "never-written.snap"), { stateBytes: 1000 });
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb === "create" && path.endsWith("/jobs")) throw new Error("enough seen");
@@ -42,10 +44,10 @@ describe("the copy that step final-snapshot starts (F17)", () => {
   });
 });
 
-describe("a snapshot's folder that cannot be written (F65)", () => {
+describe("step final-snapshot, if the snapshot's folder is not writable (F65),", () => {
   const folder = tempFolder("snapshot-folder");
 
-  it("stops step final-snapshot before its Job: no second OpenBao is left behind", async () => {
+  it("refuses before it creates its Job, so that no test server is left running", async () => {
     const { fixture, context } = await stopped(join(folder, "none", "a.snap"));
     await refuses(runPhases(finalSnapshot, context), "F65");
     assert.deepEqual(fixture.kube.writesTo(JOBS), []);

@@ -22,7 +22,7 @@ const COPY = "openbao-raft-final-snapshot";
 const ASIDE = "openbao-raft-set-aside";
 const KEYS = { unsealKey: SNAPSHOT_KEY.toString("base64"), rootToken: "token" };
 
-describe("an old Raft server that was started by hand after its last snapshot (hazard F68)", () => {
+describe("after step final-snapshot has saved a snapshot of the old Raft server (hazard F68),", () => {
   let folder = "";
   let fixture: StepFixture;
   let jobs: string[] = [];
@@ -65,13 +65,13 @@ describe("an old Raft server that was started by hand after its last snapshot (h
 
   const newest = async () => (await fixture.context.journal.done("final-snapshot"))?.observed["file"];
 
-  it("is not supposed where nothing was scaled since", async () => {
+  it("no new snapshot is taken if the StatefulSet has not been scaled since", async () => {
     assert.equal((await run(finalSnapshot)).result, "already-done");
     await run(setAside);
     assert.deepEqual(jobs, [ASIDE]);
   });
 
-  it("is stopped again: set-aside takes what it took into a new snapshot, which restore finds as the newest", async () => {
+  it("step set-aside takes a new snapshot, and records it as the newest, if the server was started and stopped again", async () => {
     const before = await newest();
     fixture.statefulSet(1).statefulSet(0);
     await run(setAside);
@@ -79,7 +79,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     assert.notEqual(await newest(), before);
   });
 
-  it("leaves one whole file each time, and no piece of a run that was killed in the middle of one (F28, H1)", async () => {
+  it("a repeated snapshot adds one complete file, and removes the partial file of an interrupted run (F28, H1)", async () => {
     writeFileSync(join(folder, "source.snap.final-2026-12-19T192524197Z.partial"), "a piece of the store");
     fixture.statefulSet(1).statefulSet(0);
     await run(setAside);
@@ -91,7 +91,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     );
   });
 
-  it("has its key noted with the snapshot: another one opens no follower (F26)", async () => {
+  it("only the unseal key that was recorded with the snapshot is accepted for unsealing a follower (F26)", async () => {
     const { input } = fixture.context;
     const restored: AnyContext = {
       ...fixture.context,
@@ -101,13 +101,13 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     await assert.rejects(provenKey(restored), /\[F26\]$/);
   });
 
-  it("is stopped again: final-snapshot is not done, though its file is there", async () => {
+  it("the step runs again although its file exists if the server was started and stopped again", async () => {
     fixture.statefulSet(1).statefulSet(0);
     assert.equal((await run(finalSnapshot)).result, "done");
     assert.deepEqual(jobs, [COPY]);
   });
 
-  it("is not the only reason: one that lies on another machine is taken again, before the store is set aside (F28)", async () => {
+  it("step set-aside first takes the snapshot again if the file is missing on this machine (F28)", async () => {
     const before = await newest();
     rmSync(String(before));
     await run(setAside);
@@ -115,7 +115,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
     assert.equal(existsSync(String(await newest())), true);
   });
 
-  it("still runs: both steps say how it is stopped, and that what it has taken goes over (F22)", async () => {
+  it("the steps final-snapshot and set-aside refuse if the server runs again, and say how to stop it and that its writes are migrated (F22)", async () => {
     fixture.statefulSet(1).pod0("rev-1");
     for (const step of [finalSnapshot, setAside])
       await assert.rejects(
@@ -126,7 +126,7 @@ describe("an old Raft server that was started by hand after its last snapshot (h
       );
   });
 
-  it("starts while the snapshot is taken again: its store is not set aside (F22)", async () => {
+  it("step set-aside does not move the store if the server starts while the snapshot is being repeated (F22)", async () => {
     fixture.statefulSet(1).statefulSet(0);
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb === "create" && path === JOBS) fixture.statefulSet(1);

@@ -19,7 +19,7 @@ import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 
 const ESCROW = "openbao-unseal-before-reseed";
 
-describe("step init of a reseed: once, whatever happens", () => {
+describe("step init, which initialises the new store of a reseed,", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("reseed").ready()));
 
@@ -29,7 +29,7 @@ describe("step init of a reseed: once, whatever happens", () => {
       ({ path, query }) => path.includes("/secrets") && query?.["dryRun"] === undefined,
     );
 
-  it("puts the new keys into the key Secret, and keeps the old ones in an immutable one of their own", async () => {
+  it("puts the new keys into the key Secret, and keeps the old keys in a separate immutable Secret", async () => {
     const old = empty.stored("unseal-key");
     await run();
     assert.equal(empty.stored("unseal-key"), "made-key-1");
@@ -41,7 +41,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.claim?.["state"], "kept");
   });
 
-  it("keeps the new keys in another immutable one, and Flux off the key Secret: Git has the old ones (I49, F26)", async () => {
+  it("copies the new keys to another Secret, and stops Flux from reconciling the key Secret, because Git has the old keys (I49, F26)", async () => {
     const { observed } = await run();
     const copy = String(observed["keyCopy"]);
     assert.match(copy, /^openbao-unseal-kept-[0-9a-f]{12}$/);
@@ -53,7 +53,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(metadata?.annotations?.["kustomize.toolkit.fluxcd.io/reconcile"], "disabled");
   });
 
-  it("notes which key is the new one: a follower is given no old one that Git has put back (F26)", async () => {
+  it("records which key is the new one, so that the old key is refused if it is put back into the key Secret (F26)", async () => {
     const old = empty.kube.peek<KubeObject & { data: object }>(KEY_SECRET)!.data;
     await run();
     await provenKey(empty.context);
@@ -61,7 +61,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     await assert.rejects(provenKey(empty.context), /\[F26\]$/);
   });
 
-  it("finds itself done when it runs again: one init, one write of keys", async () => {
+  it("finds nothing to do the second time, and neither initialises nor writes the keys again", async () => {
     await run();
     const writes = secrets().length;
     assert.equal((await run()).result, "already-done");
@@ -69,7 +69,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(secrets().length, writes);
   });
 
-  it("starts a server that was left stopped on its empty store, once (F1)", async () => {
+  it("starts and initialises a server that was left stopped on its empty store, without discarding that store (F1)", async () => {
     await empty.kube.mergePatch(SCALE, {
       spec: { replicas: 0 },
     });
@@ -78,7 +78,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.wipes, 0);
   });
 
-  it("proves that the Secret can be written before it calls init (I29)", async () => {
+  it("does not initialise the server if a dry run shows that the key Secret cannot be written (I29)", async () => {
     empty.kube.answer("mergePatch", KEY_SECRET, (path, query) => {
       if (query["dryRun"] === undefined) return undefined;
       throw new Error(`${path}: forbidden`);
@@ -87,20 +87,20 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.server.inits, 0);
   });
 
-  it("keeps the old keys before it makes room (O3): no time at which they are nowhere", async () => {
+  it("leaves the old keys in the key Secret, and does not initialise, if it cannot create their backup Secret (O3)", async () => {
     empty.kube.fail("create", /secrets$/, 403);
     await assert.rejects(run());
     assert.notEqual(empty.stored("unseal-key"), "REPLACE_AFTER_INIT");
     assert.equal(empty.server.inits, 0);
   });
 
-  it("another Secret of that name holds other keys: refused, nothing is written over (F26)", async () => {
+  it("refuses if the backup Secret for the old keys already exists with other keys (F26)", async () => {
     empty.kube.put(`/api/v1/namespaces/openbao/secrets/${ESCROW}`, keySecretOf("x", "y"));
     await refuses(run(), "F26", /its keys differ from/);
     assert.equal(empty.server.inits, 0);
   });
 
-  it("the reply of the write is lost: what is stored counts (F13)", async () => {
+  it("succeeds if the new keys were written to the Secret but the API server's reply was lost (F13)", async () => {
     let lost = false;
     empty.kube.onWrite(({ path, query, body }) => {
       const keys = (body as { data?: Record<string, string> } | undefined)?.data;
@@ -114,7 +114,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.server.inits, 1);
   });
 
-  it("somebody fills the Secret after the init: not written over, the keys go beside it (I2, F26)", async () => {
+  it("saves the new keys in a separate Secret and refuses if somebody else fills the key Secret during the init (I2, F26)", async () => {
     empty.server.after.push((name) => {
       if (name !== "PUT /v1/sys/init") return;
       empty.kube.put(KEY_SECRET, keySecretOf("theirs", "theirs"));
@@ -128,7 +128,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.stored("unseal-key", saved.metadata.name), "made-key-1");
   });
 
-  it("a vault-config Job initialises the empty server first: refused (F57)", async () => {
+  it("refuses, and leaves the key Secret unchanged, if another program has already initialised the server (F57)", async () => {
     empty.server.store = THEIRS;
     const keys = empty.secretVersion;
     await refuses(run(), "F57");
@@ -136,7 +136,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.secretVersion, keys, "the key Secret is as it was");
   });
 
-  it("it does so after the look, and writes its keys over the stored ones: refused all the same (F57)", async () => {
+  it("refuses, and does not unseal, if another program initialises the server and overwrites the key Secret after the first check (F57)", async () => {
     empty.kube.onWrite(({ path }) => {
       if (!path.endsWith("-journal") || empty.server.store !== undefined) return;
       empty.server.store = THEIRS;
@@ -148,7 +148,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.server.sealed, true, "nobody opens a stranger's store");
   });
 
-  it("two runs from two backends: one init (F8)", async () => {
+  it("initialises the server only once if two runs execute it at the same time (F8)", async () => {
     const other = { ...empty.context, lease: { ...empty.context.lease, holder: "other" } };
     await Promise.allSettled([run(), runPhases(init, other)]);
     const asked = empty.server.requests.filter((request) => request === "PUT /v1/sys/init");
@@ -156,7 +156,7 @@ describe("step init of a reseed: once, whatever happens", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-1");
   });
 
-  it("lost Pulumi state and a lost journal entry: the claim and the store tell (F5)", async () => {
+  it("does not initialise the server again if the journal's record of the step is lost (F5)", async () => {
     await run();
     empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     await empty.ready();
@@ -166,11 +166,11 @@ describe("step init of a reseed: once, whatever happens", () => {
   });
 });
 
-describe("the place for new keys (hazards I2, F25)", () => {
+describe("prepareKeyWriter, which prepares the key Secret for new keys (hazards I2, F25),", () => {
   const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
   const keys = concealedKeys({ unsealKey: "new-key", rootToken: "new-token" });
 
-  it("is refused when it holds either key, whatever the other is", async () => {
+  it("refuses a Secret that already has an unseal key or a root token", async () => {
     for (const data of [
       { "unseal-key": base64("old"), "root-token": base64("REPLACE_AFTER_INIT") },
       { "unseal-key": base64(""), "root-token": base64("old") },
@@ -181,7 +181,7 @@ describe("the place for new keys (hazards I2, F25)", () => {
     }
   });
 
-  it("is made when it is not there, and filled when it holds placeholders", async () => {
+  it("returns a writer that stores the keys if the Secret is missing or has only placeholders", async () => {
     const placeholder = base64("REPLACE_AFTER_INIT");
     for (const kube of [
       new FakeKube(),
@@ -197,7 +197,7 @@ describe("the place for new keys (hazards I2, F25)", () => {
     }
   });
 
-  it("gives no key to a dry run", async () => {
+  it("makes only dry runs itself, and does not create the Secret", async () => {
     const kube = new FakeKube();
     await prepareKeyWriter(kube, "openbao", REF);
     assert.equal(kube.peek(KEY_SECRET), undefined);

@@ -18,13 +18,13 @@ const SEAL = "GET /v1/sys/seal-status";
 
 const silent = () => new OpenBaoUnreachable("openbao-0: silent", { cause: new NoAnswer("late") });
 
-describe("step init after an init call whose keys reached nobody (F15)", () => {
+describe("step init, when the keys of a new store may be lost (F15),", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("reseed").ready()));
 
   const run = () => empty.run(init);
 
-  it("the connection breaks while the server makes the store: it is known as this run's (F14, F15)", async () => {
+  it("recognises a store that appears only after its init request was cut off, and replaces that store in the next run (F14, F15)", async () => {
     empty.server.after.push((name) => {
       if (name !== "PUT /v1/sys/init") return;
       const made = empty.server.store;
@@ -38,7 +38,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-2");
   });
 
-  it("a lost reply of init: it holds, and the next run takes the empty store away and makes it anew (F15)", async () => {
+  it("refuses if the reply to the init request is lost, and the next run discards the empty store and initialises again (F15)", async () => {
     empty.killAt("after", "PUT /v1/sys/init", new OpenBaoUnreachable("cut"));
     await refuses(run(), "F15", /The next run sets that store aside/);
     assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
@@ -48,7 +48,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-2");
   });
 
-  it("died between init and the write: the empty store is made anew, and never one with held keys (F13, F15)", async () => {
+  it("discards the empty store and initialises again if a run was interrupted before it stored the keys (F13, F15)", async () => {
     empty.killAt("after", "PUT /v1/sys/init");
     await assert.rejects(run(), /killed here/);
     empty.server.after.length = 0;
@@ -57,7 +57,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-2");
   });
 
-  it("the server cannot open its audit log: it holds and says so, and goes on once it can (F36)", async () => {
+  it("names the audit log as the cause if the server cannot open it, and succeeds once the server can (F36)", async () => {
     empty.server.auditOpens = false;
     await refuses(run(), "F15", /audit log/);
     await refuses(run(), "F15", /audit log/);
@@ -67,7 +67,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-3");
   });
 
-  it("keys lost, and somebody has unsealed the store since: nothing is taken away (F15, F57)", async () => {
+  it("does not discard a store whose keys were lost if somebody has unsealed it since (F15, F57)", async () => {
     empty.killAt("after", "PUT /v1/sys/init", new OpenBaoUnreachable("cut"));
     await refuses(run(), "F15");
     empty.server.sealed = false;
@@ -75,7 +75,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
   });
 
-  it("keys lost, and somebody has written the key Secret since: nothing is taken away (F26)", async () => {
+  it("does not discard a store whose keys were lost if somebody has written to the key Secret since (F26)", async () => {
     empty.killAt("after", "PUT /v1/sys/init", new OpenBaoUnreachable("cut"));
     await refuses(run(), "F15");
     await empty.kube.mergePatch(KEY_SECRET, keySecretOf("x", "y"));
@@ -83,17 +83,17 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
   });
 
-  it("the init call made no store, and somebody makes one by hand since: never taken away (F15, F57)", async () => {
+  it("does not discard a store that somebody initialised by hand after the step's own request had failed (F15, F57)", async () => {
     empty.killAt("before", "PUT /v1/sys/init", new OpenBaoUnreachable("refused"));
     await assert.rejects(run(), /refused/);
     empty.server.before.length = 0;
-    // Used, and sealed by a restart of its pod.
+    // Somebody has used this store, and a restart of the pod has sealed it.
     empty.server.store = THEIRS;
     await refuses(run(), "F57");
     assert.deepEqual([empty.server.store, empty.wipes], [THEIRS, 0]);
   });
 
-  it("the new keys lie beside a key Secret that still waits: their store is not taken away (F15, F26)", async () => {
+  it("does not discard a store whose keys could only be saved in a separate Secret, and continues once the key Secret has them (F15, F26)", async () => {
     let denied = true;
     empty.kube.answer("mergePatch", KEY_SECRET, (_path, query, body) => {
       const keys = (body as { data?: Record<string, string> }).data;
@@ -110,7 +110,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.equal(empty.server.inits, 1);
   });
 
-  it("another initialises the server just before the call: refused, and never taken away (F57)", async () => {
+  it("refuses, and never discards the store, if another program initialises the server just before the step's request (F57)", async () => {
     empty.server.before.push((name) => {
       if (name === "PUT /v1/sys/init") empty.server.store ??= THEIRS;
     });
@@ -119,7 +119,7 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
     assert.deepEqual([empty.server.store, empty.wipes], [THEIRS, 0]);
   });
 
-  it("the store is in use, and its key Secret was written over: its keys are named, and nothing to remove (F15, F26)", async () => {
+  it("names the Secret with the copy of the keys, and advises no deletion, if the key Secret of a working store was overwritten (F15, F26)", async () => {
     let dead = true;
     empty.kube.onWrite(({ path, body }) => {
       const state = (body as { data?: Record<string, string> } | undefined)?.data?.["state"];
@@ -134,17 +134,17 @@ describe("step init after an init call whose keys reached nobody (F15)", () => {
   });
 });
 
-describe("a store that another program makes after a run has died in front of its init call, and that is sealed (F57)", () => {
+describe("a sealed store that another program initialised after a run was killed just before its own init request (F57)", () => {
   for (const [method, step] of [
     ["restore", restore],
     ["reseed", init],
   ] as const)
-    it(`lies aside, whole, when ${method} has made its own`, async () => {
+    it(`is moved aside intact when migration method ${method} creates its own store`, async () => {
       const empty = await new EmptyStoreFixture(method).ready();
       empty.killAt("before", "PUT /v1/sys/init");
       await assert.rejects(empty.run(step), /killed here/);
       empty.server.before.length = 0;
-      // What is killed says no more that its call made nothing.
+      // A killed process cannot record that its request created no store.
       empty.kube.put(CLAIM, { data: { state: "calling", holder: "dead", pod: "openbao-0" } });
       empty.server.store = THEIRS;
       await empty.run(step);
@@ -152,8 +152,8 @@ describe("a store that another program makes after a run has died in front of it
     });
 });
 
-describe("a store that is being opened", () => {
-  it("was not initialised when it says so after its silence: nobody is told to take it away (F15)", async () => {
+describe("step init does not report the keys as lost", () => {
+  it("if its init request timed out and the server later says that it is not initialised (F15)", async () => {
     const empty = await new EmptyStoreFixture("reseed").ready();
     let quiet = 0;
     empty.server.before.push((name) => {
@@ -166,7 +166,7 @@ describe("a store that is being opened", () => {
     await assert.rejects(empty.run(init), OpenBaoUnreachable);
   });
 
-  it("is not called shut for ever because the key Secret could not be read (F15)", async () => {
+  it("if the API server only fails to return the key Secret (F15)", async () => {
     const empty = await new EmptyStoreFixture("reseed").ready();
     empty.killAt("after", "PUT /v1/sys/init");
     await assert.rejects(empty.run(init), /killed here/);

@@ -16,14 +16,14 @@ import { FakeKube } from "../../../../support/fakes/fakeKube";
 import { refuses, rejection } from "../../../../support/refuses";
 import { concealedKeys } from "../../../../support/fixtures/concealedKeys";
 
-describe("step init keeps the only copy of the new keys (F15)", () => {
+describe("step init, once the server has returned the new keys (F15),", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("reseed").ready()));
 
   const run = () => empty.run(init);
   const killed = { is: true };
 
-  /** The keys of one init are in the Secret; the run died before it gave them, and the server is sealed. */
+  /** Interrupts a run after it stored the new keys in the Secret, and before it unsealed the server. */
   async function storedAndSealed(): Promise<void> {
     killed.is = true;
     empty.server.before.push((name) => {
@@ -34,7 +34,7 @@ describe("step init keeps the only copy of the new keys (F15)", () => {
     assert.equal(empty.stored("unseal-key"), "made-key-1");
   }
 
-  it("they are in the Secret before the claim moves: a claim that cannot be written costs no key", async () => {
+  it("stores them in the key Secret first, so that they are not lost if it then fails to record its progress", async () => {
     let fails = true;
     empty.kube.answer("mergePatch", CLAIM, () => {
       if (fails) throw new KubeError("no answer", 0, "Reset");
@@ -49,7 +49,7 @@ describe("step init keeps the only copy of the new keys (F15)", () => {
     assert.equal(empty.claim?.["state"], "kept");
   });
 
-  it("an unseal that meets the user's hook is no lost key (HTTP 500)", async () => {
+  it("succeeds if its unseal request fails with HTTP 500 because the user's hook unsealed the server at the same time", async () => {
     await storedAndSealed();
     let met = 0;
     empty.server.before.push((name) => {
@@ -62,14 +62,14 @@ describe("step init keeps the only copy of the new keys (F15)", () => {
     assert.equal(met, 1);
   });
 
-  it("a server that stays sealed for another reason sends nobody to take the store away", async () => {
+  it("reports a timeout, and not lost keys, if its unseal requests keep failing for another reason than a wrong key", async () => {
     await storedAndSealed();
     killed.is = true;
     const error = await rejection(run());
     assert.ok(error instanceof KubeError && error.reason === "Timeout", String(error));
   });
 
-  it("a token that the server cannot look up just now is no lost token", async () => {
+  it("reports the server's error, and not a lost token, if the token lookup fails with HTTP 500", async () => {
     await storedAndSealed();
     empty.server.before.push((name) => {
       if (name === "GET /v1/auth/token/lookup-self") throw new UnexpectedReply("HTTP 500", 500);
@@ -77,14 +77,14 @@ describe("step init keeps the only copy of the new keys (F15)", () => {
     await assert.rejects(run(), UnexpectedReply);
   });
 
-  it("a key that the server itself calls wrong is told as lost", async () => {
+  it("refuses if the key Secret later has an unseal key that the server rejects as wrong", async () => {
     await storedAndSealed();
     empty.kube.put(KEY_SECRET, keySecretOf("of-another-time", "t"));
     await refuses(run(), "F26");
   });
 });
 
-describe("the write of new keys while the API server is away (F11)", () => {
+describe("writing the new keys to the key Secret while the API server is unreachable (F11)", () => {
   const REF = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
   const keys = concealedKeys({ unsealKey: "new-key", rootToken: "new-token" });
   beforeEach(() => {
@@ -96,7 +96,7 @@ describe("the write of new keys while the API server is away (F11)", () => {
     mock.restoreAll();
   });
 
-  /** Writes the keys while no connection to the API server can be made for so many seconds; time runs by itself. */
+  /** Writes the keys while the API server is unreachable for `seconds` of simulated time. */
   async function writeAfter(kube: FakeKube, seconds: number): Promise<void> {
     const write = await prepareKeyWriter(kube, "openbao", REF);
     const back = Date.now() + seconds * 1000;
@@ -114,7 +114,7 @@ describe("the write of new keys while the API server is away (F11)", () => {
     return writing;
   }
 
-  it("is tried again for longer than such a server is away", async () => {
+  it("is retried, and succeeds after an outage of 60 seconds", async () => {
     const kube = new FakeKube();
     await writeAfter(kube, 60);
     const stored = kube.peek<{ data: Record<string, string> }>(KEY_SECRET);
@@ -122,7 +122,7 @@ describe("the write of new keys while the API server is away (F11)", () => {
     assert.equal(stored?.data["root-token"], base64("new-token"));
   });
 
-  it("ends, and says so, when the server does not come back", async () => {
+  it("fails, and says that the new keys are lost, if the API server never comes back", async () => {
     await assert.rejects(writeAfter(new FakeKube(), Infinity), /the new keys are lost/);
   });
 });

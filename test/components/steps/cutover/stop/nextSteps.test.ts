@@ -7,7 +7,9 @@ import { podOfJob } from "../../../../support/jobsEnd";
 import { obeyed } from "../../../../support/fixtures/obeyedFixture";
 import { fixtures } from "../../../../support/fixtures/stepFixtures";
 
-/** A source that is ready for the stop. Its next server starts on Raft, with that seal status. */
+/**
+ * Prepares an old server that is ready to be stopped. The next server starts on Raft with this seal status.
+ */
 async function cutover(seal = {}) {
   const fixture = await fixtures["paused"]!(new StepFixture("stop"));
   const context = obeyed(fixture, MIGRATION_METHODS.migrate);
@@ -41,8 +43,8 @@ async function cutover(seal = {}) {
   };
 }
 
-describe("the process of step stop, which goes on while clients wait", () => {
-  it("ends with an unsealed server on Raft, and the journal names each step", async () => {
+describe("the process of step stop, which also runs the following steps to keep the outage short,", () => {
+  it("ends with an unsealed server on Raft, and records each step in the journal", async () => {
     const { fixture, run, ends, scaled } = await cutover();
     await run();
     assert.deepEqual(await ends(), ["stop done", "carry done", "flip done", "roll found", "unseal-0 done"]);
@@ -50,7 +52,7 @@ describe("the process of step stop, which goes on while clients wait", () => {
     assert.equal(fixture.servers["openbao-0"]!.seal["sealed"], false);
   });
 
-  it("leaves nothing to do for a second run, or for the steps' own processes", async () => {
+  it("leaves nothing to do when any of those steps runs again in its own process", async () => {
     const { fixture, run, contextOf } = await cutover();
     await run();
     fixture.kube.writes.length = 0;
@@ -59,13 +61,13 @@ describe("the process of step stop, which goes on while clients wait", () => {
     assert.deepEqual(fixture.kube.writes, []);
   });
 
-  it("only stops the server when it is run by hand", async () => {
+  it("only stops the server, and runs no further step, when the user runs it by hand", async () => {
     const { run, ends } = await cutover();
     await run(false);
     assert.deepEqual(await ends(), ["stop done"]);
   });
 
-  it("starts nothing if the data was not carried over, and names the step that refused", async () => {
+  it("does not start the server if the copy to Raft fails, and records that step carry refused", async () => {
     const { fixture, run, ends, scaled, begun } = await cutover();
     fixture.kube.onWrite(({ path }) => {
       if (path === JOBS && begun.length > 0)
@@ -76,16 +78,16 @@ describe("the process of step stop, which goes on while clients wait", () => {
     assert.deepEqual([scaled(), begun], [[0], ["carry"]]);
   });
 
-  it("leaves flip to its own process if the values are not there yet", async () => {
+  it("ends after step carry, and does not run step flip, if the values for Raft are not applied yet", async () => {
     const { fixture, run, ends } = await cutover();
-    // As a run of the first released version leaves it, if it dies while the server stops.
+    // The first released version leaves this state if it is interrupted while the server stops.
     fixture.statefulSet(0);
     fixture.kube.onWrite(() => void fixture.noPod());
     await run();
     assert.deepEqual(await ends(), ["stop done", "carry done"]);
   });
 
-  it("gives no key to a server that has started on an empty store", async () => {
+  it("does not run the unseal step if the new server has started on an empty store", async () => {
     const { run, begun } = await cutover({ initialized: false });
     await run();
     assert.deepEqual(begun, ["carry", "flip", "roll"]);

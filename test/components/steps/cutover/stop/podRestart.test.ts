@@ -49,7 +49,9 @@ async function cutover(status: object = COPIED) {
   return {
     ...{ fixture, kube, acts, template, contextOf },
     run: () => runWithNext(stop, "stop", contextOf, () => undefined),
-    /** Runs step stop up to the request that begins the outage, after which the machine is gone. */
+    /**
+     * Runs step stop up to the request that begins the outage, as if this machine were lost right after it.
+     */
     dieAtTheStop: () => stop.act(contextOf("stop")),
     async takeOver() {
       for (const step of [stop, ...stop.next!(MIGRATION_METHODS.migrate)])
@@ -60,8 +62,8 @@ async function cutover(status: object = COPIED) {
   };
 }
 
-describe("a cutover that is one restart of the pod", () => {
-  it("begins the outage with one request, and leaves the chart's pod template and a current pod", async () => {
+describe("a cutover that copies the data in an init container during one restart of the pod", () => {
+  it("adds the container, deletes the pod once, and then restores the chart's pod template without leaving the pod outdated", async () => {
     const { kube, run, acts, template, recorded, isSealed, contextOf } = await cutover();
     const { containers } = template().spec!;
     await run();
@@ -97,7 +99,7 @@ describe("a cutover that is one restart of the pod", () => {
   });
 
   for (const sealed of [true, false])
-    it(`records later what the cluster did alone, and restarts nothing (sealed: ${sealed})`, async () => {
+    it(`is recorded by a later run without another restart if the pod finished the copy unattended (sealed: ${sealed})`, async () => {
       const { fixture, dieAtTheStop, takeOver, acts, recorded, isSealed } = await cutover();
       await dieAtTheStop();
       fixture.onRaft({ sealed });
@@ -108,8 +110,11 @@ describe("a cutover that is one restart of the pod", () => {
 
   for (const [what, status] of [
     ["is still running", COPYING],
-    ["was killed at its first attempt", ended(137)],
-    ["has filled its folder in memory", ended(30, { problem: "migrate-failed", why: "no space left" })],
+    ["was killed at its first attempt and is retried", ended(137)],
+    [
+      "has filled its in-memory work folder and is retried",
+      ended(30, { problem: "migrate-failed", why: "no space left" }),
+    ],
   ] as const)
     it(`waits for a copy that ${what}`, async () => {
       const { fixture, kube, run, acts, recorded } = await cutover(status);
@@ -136,8 +141,11 @@ describe("a cutover that is one restart of the pod", () => {
     });
 
   for (const [why, status] of [
-    ["finds no scripts", ended(0)],
-    ["needs a new trial for its mount tables", ended(27, { problem: "tables-changed" })],
+    ["does not find its scripts", ended(0)],
+    [
+      "reports that the mount tables have changed since the trial migration",
+      ended(27, { problem: "tables-changed" }),
+    ],
   ] as const)
     it(`continues with a Job if the container ${why}`, async () => {
       const { run, acts, isSealed } = await cutover(status);
@@ -153,14 +161,14 @@ describe("a cutover that is one restart of the pod", () => {
     assert.deepEqual(acts.slice(2), BY_JOB);
   });
 
-  it("does not wait for a copy whose pod is deleted and does not come back", async () => {
+  it("continues with a Job if the pod is deleted during the copy and does not come back", async () => {
     const { fixture, kube, run, acts } = await cutover(COPYING);
     kube.answer("lines", `${POD}/log`, () => (fixture.noPod(), ""));
     await run();
     assert.deepEqual(acts.slice(2), BY_JOB);
   });
 
-  it("records the copy and starts the server if somebody has scaled it to 0 after it had run on Raft", async () => {
+  it("records the copy and starts the server if somebody scaled the StatefulSet to 0 after the server had run on Raft", async () => {
     const { fixture, kube, dieAtTheStop, takeOver, acts, recorded } = await cutover();
     await dieAtTheStop();
     fixture.noPod().kube.patch(STATEFUL_SET, { spec: { replicas: 0 } });
@@ -170,7 +178,7 @@ describe("a cutover that is one restart of the pod", () => {
     assert.deepEqual([acts.slice(2), (await recorded())?.entries], [["remove", "job", "scale 1"], 7]);
   });
 
-  it("keeps a pod that somebody has made from a changed template, and takes it for current", async () => {
+  it("does not restart the pod, or count it as outdated, when removing the init container gives the StatefulSet a new revision", async () => {
     const { kube, dieAtTheStop, takeOver, acts, contextOf } = await cutover();
     await dieAtTheStop();
     kube.onWrite(
@@ -196,7 +204,7 @@ describe("a cutover that is one restart of the pod", () => {
     "removes init containers": ({ kube }) => kube.answer("mergePatch", STATEFUL_SET, () => ({})),
   };
   for (const [reason, plant] of Object.entries(obstacles))
-    it(`uses a Job, and says that this machine must stay connected: ${reason}`, async () => {
+    it(`falls back to a Job, and warns that this machine must stay connected, if the container cannot be added (${reason})`, async () => {
       const { fixture, kube, run, acts } = await cutover();
       plant(fixture);
       await run();
@@ -204,7 +212,7 @@ describe("a cutover that is one restart of the pod", () => {
       assert.match(fixture.said.join("\n"), new RegExp(`must stay connected.*${reason}`));
     });
 
-  describe("after a run that died before it deleted the pod", () => {
+  describe("after a run that added the container but was interrupted before it deleted the pod,", () => {
     async function prepared() {
       const made = await cutover();
       let isDead = true;
@@ -214,13 +222,13 @@ describe("a cutover that is one restart of the pod", () => {
       return made;
     }
 
-    it("prepares the copy anew", async () => {
+    it("removes the container and adds it again in the next run", async () => {
       const { run, acts } = await prepared();
       await run();
       assert.deepEqual(acts, ["add", "remove", "add", "delete pod", "remove"]);
     });
 
-    it("is taken out of the pod template by a rollback", async () => {
+    it("has its container and scripts removed by a rollback", async () => {
       const { kube, acts, contextOf } = await prepared();
       await rollbackBegin.act(contextOf("rollback-begin"));
       assert.deepEqual([acts, kube.peek(SCRIPTS)], [["add", "remove"], undefined]);

@@ -12,7 +12,7 @@ import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepC
 
 const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), largest: 5 };
 
-/** The looks before the stop are done, by the fixture's Lease holder; `holder` then runs the stop, on a full volume. */
+/** Runs step stop as `holder` on a full volume, after the fixture's Lease holder ran the checks before it. */
 async function stopBy(holder: string): Promise<{ error: unknown; stopped: boolean }> {
   const fixture = await new StepFixture("stop").release({}, true).rendered("raft").done("file-copy");
   await fixture.done("key-proof-cutover", PROOF);
@@ -35,19 +35,19 @@ async function stopBy(holder: string): Promise<{ error: unknown; stopped: boolea
   return { error, stopped };
 }
 
-describe("the last looks before the stop", () => {
-  it("are done once more where an earlier run did them: what they find stops nothing (hazards F24 and F33)", async () => {
+describe("the last checks before step stop stops the server", () => {
+  it("are repeated if an earlier run did them, and the server keeps running if they find a full volume (hazards F24 and F33)", async () => {
     const { error, stopped } = await stopBy("a later run");
     assert.match(String(error), /the volume no longer has room.*The server keeps running.*\[F33\]$/);
     assert.equal(stopped, false);
   });
 
-  it("are not done twice in one run: each costs the clients nothing, and the user a minute", async () => {
+  it("are not repeated if the same run has already done them", async () => {
     const { holder } = new StepFixture("stop").context.lease;
     assert.deepEqual(await stopBy(holder), { error: undefined, stopped: true });
   });
 
-  it("are left out where an earlier run died while it stopped the server, which answers none (hazard F1)", async () => {
+  it("are skipped if an interrupted run has already scaled the server to 0 (hazard F1)", async () => {
     const fixture = await new StepFixture("stop").release({}, true).done("file-copy");
     await fixture.done("key-proof-cutover", PROOF);
     await fixture.done("inventory-cutover");
@@ -58,7 +58,7 @@ describe("the last looks before the stop", () => {
     assert.equal(fixture.kube.writes.length, writes);
   });
 
-  it("of a reseed find what clients have written since, which no Job makes anew (hazard I48)", async () => {
+  it("refuse a reseed if clients have since written an item that no Job creates again (hazard I48)", async () => {
     const { context } = await comparing((content) => (content.kv1["app/new"] = { n: 1 }));
     const before = await loadInventory(context.kube, "openbao", "cutover");
     const reseed = { jobs: [], discard: contentOf(before!).map(({ name }) => name) };
@@ -72,7 +72,7 @@ describe("the last looks before the stop", () => {
     await assert.rejects(stop.act(fixture), /no Job creates again: old\/ \(kv1, 1\)\. .*\[I48\]$/);
   });
 
-  it("take minutes: a key that was written over in them stops the run, and no server (hazard F26)", async () => {
+  it("refuse, and leave the server running, if somebody has changed the unseal key since it was tested (hazard F26)", async () => {
     const fixture = await new StepFixture("stop").release({}, true).provenKey("0d".repeat(32));
     await assert.rejects(stop.act(fixture.context), /somebody has changed the unseal key.*\[F26\]$/);
     assert.deepEqual(fixture.kube.writesTo(SCALE), []);

@@ -9,39 +9,39 @@ import { OWNER } from "../../../../support/fixtures/ownedRelease";
 import { threeNodes } from "../../../../support/fixtures/rollbackFixture";
 import { underLease } from "../../../../../components/access/underLease";
 
-describe("step stop refuses before it writes", () => {
-  it("stop: Flux is not paused and would start the server again (hazard I1)", () =>
+describe("step stop refuses before it writes anything", () => {
+  it("if Flux is not paused and would start the server again (hazard I1)", () =>
     refusesToAct(stop, new StepFixture("stop"), "F53"));
 
-  it("stop: no file copy and no inventory are in the journal (hazard H2)", () =>
+  it("if the journal records neither a backup copy nor an inventory (hazard H2)", () =>
     refusesToAct(stop, new StepFixture("stop").release({}, true), "F72"));
 
-  it("stop: a file copy alone is not enough (hazard H2)", async () =>
+  it("if the journal records a backup copy but no inventory or trial migration (hazard H2)", async () =>
     refusesToAct(stop, await new StepFixture("stop").release({}, true).done("file-copy"), "F72"));
 
-  it("stop: no key is proven to open this store (hazard F24)", async () => {
+  it("if the unseal key was not tested on this store (hazard F24)", async () => {
     const fixture = await new StepFixture("stop").release({}, true).done("file-copy");
     return refusesToAct(stop, await fixture.tried(), "F72");
   });
 
-  it("stop: the key was changed after it was proven (hazard F26)", async () => {
+  it("if the unseal key has changed since it was tested (hazard F26)", async () => {
     const fixture = await new StepFixture("stop").release({}, true).done("file-copy");
     await fixture.provenKey("0d".repeat(32));
     return refusesToAct(stop, await fixture.tried(), "F72");
   });
 
-  it("stop: a Raft source that nobody has snapshotted is not taken for one that was moved (H2)", () =>
+  it("if the old server of a restore runs on Raft and has no snapshot, instead of treating it as migrated (H2)", () =>
     refusesToAct(stop, pausedOnRaft("stop"), "F72", "restore"));
 
-  it("stop: an inventory without a snapshot is not enough (H2)", async () =>
+  it("if a restore has an inventory but no snapshot (H2)", async () =>
     refusesToAct(stop, await pausedOnRaft("stop").done("inventory-cutover"), "F72", "restore"));
 
-  it("stop: a reseed that was not judged (I48 by H2)", async () =>
+  it("if step reseed-check has not run before a reseed (I48 by H2)", async () =>
     refusesToAct(stop, await pausedOnRaft("stop").done("inventory-cutover"), "F72", "reseed"));
 });
 
-describe("the fence (hazards F4, F10)", () => {
-  it("stops a step that lost the Lease before it writes anything", async () => {
+describe("step stop, if its run has lost the Lease (hazards F4, F10),", () => {
+  it("fails before it writes anything", async () => {
     const fixture = await new StepFixture("stop").release({}, true).done("file-copy");
     await fixture.provenKey();
     await fixture.tried();
@@ -51,8 +51,8 @@ describe("the fence (hazards F4, F10)", () => {
   });
 });
 
-describe("the key proof of file storage, on the migration methods that have none (F24)", () => {
-  it("is not asked for by stop where a snapshot was proved, or the store gets new keys", async () => {
+describe("step stop, when it checks which earlier steps have run (F24),", () => {
+  it("does not require the unseal key's test on file storage for a restore or a reseed", async () => {
     for (const [method, needed] of [
       ["restore", ["snapshot", "inventory-cutover"]],
       ["restore-file", ["snapshot"]],
@@ -64,7 +64,7 @@ describe("the key proof of file storage, on the migration methods that have none
     }
   });
 
-  it("is not taken from a snapshot that lay at hand, which may be of another store: stop refuses a restore (H2)", async () => {
+  it("refuses a restore from the server if the journal only has a snapshot from an existing file, which may be of another store (H2)", async () => {
     const fixture = await pausedOnRaft("stop").done("inventory-cutover");
     await fixture.done("snapshot", { file: "/tmp/at-hand.snap" });
     const seen = await stop.observe(fixture.on("restore"));
@@ -74,7 +74,7 @@ describe("the key proof of file storage, on the migration methods that have none
     );
   });
 
-  it("is asked for by stop on migrate, whatever else was proved", async () => {
+  it("requires the unseal key's test on file storage for migration method migrate, even if a snapshot was verified", async () => {
     const fixture = new StepFixture("stop").release({}, true);
     for (const step of ["file-copy", "inventory-cutover", "trial-cutover", "snapshot"])
       await fixture.done(step);
@@ -83,8 +83,8 @@ describe("the key proof of file storage, on the migration methods that have none
   });
 });
 
-describe("step stop when somebody ends the pause (hazard F53)", () => {
-  it("stops step stop before it scales: Flux would start the server again", async () => {
+describe("step stop, if somebody has resumed Flux's Kustomization (hazard F53),", () => {
+  it("refuses before it scales down, because Flux would start the server again", async () => {
     const fixture = (await pausedFixture()).statefulSet(1).pod0("rev-1");
     await fixture.kube.mergePatch(RELEASE, { spec: { values: { server: { ha: null } } } });
     for (const step of ["file-copy", "inventory-cutover", "trial-cutover"]) await fixture.done(step);
@@ -95,22 +95,22 @@ describe("step stop when somebody ends the pause (hazard F53)", () => {
   });
 });
 
-describe("a node that is lost", () => {
-  it("with openbao-0 on it: the stop says for whom it waited, and no second pod mounts the volume (F41)", async () => {
+describe("step stop, if the Kubernetes node of openbao-0 is lost,", () => {
+  it("times out with the pod's name, and step carry then refuses to use the volume (F41)", async () => {
     const fixture = await new StepFixture("stop").release({}, true).rendered("raft").done("file-copy");
     await (await fixture.provenKey()).tried();
-    // Nobody is there to end the pod: it stays, whatever the StatefulSet says.
+    // No kubelet ends the pod, so it remains after the StatefulSet is scaled to 0.
     fixture.kube.onWrite(({ path }) => void (path.endsWith("/scale") && fixture.statefulSet(0)));
     await assert.rejects(fixture.run(stop), /waited 1 s for openbao-0 to be gone/);
-    // The Job that was started beside the server does nothing until it is told to.
+    // Ignore the Job that step stop started beside the server. It does nothing until it is told to begin.
     fixture.kube.writes.length = 0;
     await refuses(fixture.runAs(carry), "F22");
     assert.deepEqual(fixture.kube.writes, []);
   });
 });
 
-describe("a restore with a node lost", () => {
-  it("that of a follower: the others are stopped for a snapshot at hand, also by a second run (F41)", async () => {
+describe("step stop in a restore, if the Kubernetes node of a follower is lost,", () => {
+  it("counts the servers as stopped although that follower's pod remains after the scale to 0 (F41)", async () => {
     const fixture = await threeNodes("stop", 2);
     fixture.statefulSet(0);
     await stop.act(fixture.context);
