@@ -18,7 +18,7 @@ import { logTo } from "../../../support/printed";
 const SHARES = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "no-such-folder/shares" };
 const POLICY = "check-key-share";
 
-describe("what clients delete while stage harden is under way (F23)", () => {
+describe("the comparison of the content in stage harden (F23)", () => {
   let seals: SealFixture;
   let content: ModelContent;
   let said: string[];
@@ -30,7 +30,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     await run("first", hardenInventory);
   });
 
-  /** One step in the `pulumi up` of this name. */
+  /** Runs one step as part of the `pulumi up` whose Lease holder is `holder`. */
   function run(holder: string, step: Step, input: Partial<AnyContext["input"]> = {}) {
     const { context } = seals;
     return runPhases(step, {
@@ -43,7 +43,10 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     });
   }
 
-  /** Lets people's token be made, and ends the run before any key share is. */
+  /**
+   * Lets the step create the key holders' token and policy, and interrupts the run before any key share
+   * exists.
+   */
   function killedAtRotation(bao: AnyContext["bao"]): AnyContext["bao"] {
     const request =
       (server: OpenBao): OpenBao["request"] =>
@@ -62,21 +65,21 @@ describe("what clients delete while stage harden is under way (F23)", () => {
       ({ step, beat }) => step === "inventory-harden" && beat === "done",
     ).length;
 
-  it("is no loss before the seal changes: a later run takes the inventory again", async () => {
+  it("does not report an item that was deleted before the seal changed, because a later run takes a new inventory", async () => {
     delete content.kv1["top"];
-    // As where the stage was taken back, and Pulumi makes all its steps again.
+    // Pulumi creates all steps of the stage again after the stage was undone.
     assert.equal((await run("second", hardenInventory)).result, "already-done");
     await run("second", sealMigration);
     const { observed } = await run("second", compareHardened);
     assert.deepEqual([observed["lost"], observed["excused"], await inventories()], [0, 0, 2]);
   });
 
-  it("costs no second inventory in the run that has taken one", async () => {
+  it("takes no second inventory within the run that took the first", async () => {
     await run("first", sealMigration);
     assert.equal(await inventories(), 1);
   });
 
-  it("is reported once a node with the new seal has led, and accepted by its id", async () => {
+  it("reports an item that was deleted after a node with the new seal became leader, until the config accepts its id", async () => {
     seals.nodes["openbao-2"] = { loaded: "static", sealed: false };
     seals.lead("openbao-2");
     delete content.kv1["top"];
@@ -93,7 +96,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     assert.equal((await run("third", compareHardened, { accepted })).observed["excused"], 1);
   });
 
-  it("is no loss while people are awaited, and neither is the policy that a killed run has left", async () => {
+  it("reports neither an item deleted before the new key shares exist, nor the temporary policy of an interrupted run", async () => {
     const input = { harden: { shares: SHARES, keepKeyIn: "key" } };
     await assert.rejects(run("first", hardenShares, input), /killed/);
     delete content.kv1["top"];
@@ -104,7 +107,7 @@ describe("what clients delete while stage harden is under way (F23)", () => {
     assert.deepEqual([observed["lost"], observed["excused"]], [0, 1]);
   });
 
-  it("is compared once more where the stage is done again, for something else", async () => {
+  it("runs again if a later run has changed the seal after the last comparison", async () => {
     await run("first", compareHardened);
     assert.equal((await run("first", compareHardened)).result, "already-done");
     await run("second", sealMigration);

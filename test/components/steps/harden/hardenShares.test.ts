@@ -19,7 +19,9 @@ const CANCEL = "DELETE sys/rotate/root/init";
 const GIVE = "PUT sys/rotate/root/update";
 const VERIFY = "GET sys/rotate/root/verify";
 
-/** A server whose old key has two shares in the key Secret, and whose key holders verify at once. */
+/**
+ * Simulates a server whose old key has two shares in the key Secret, and whose key holders verify at once.
+ */
 function rotating(pgpKeys = [PGP.alice, PGP.bob], seal = { t: 2, n: 3 }) {
   const file = join(tempFolder("shares"), "shares.txt");
   const made = hardenFixture(
@@ -59,7 +61,7 @@ function rotating(pgpKeys = [PGP.alice, PGP.bob], seal = { t: 2, n: 3 }) {
 }
 
 describe("step harden-shares", () => {
-  it("gives each old key share, and keeps an earlier file, whose shares may be the valid ones", async () => {
+  it("rotates with the old key shares, writes the new shares to a private file, and keeps an earlier file under another name", async () => {
     const { run, file, server } = rotating();
     writeFileSync(file, "earlier shares");
     assert.deepEqual(await run(), { result: "done", observed: { shares: 2, needed: 2 } });
@@ -80,14 +82,14 @@ describe("step harden-shares", () => {
     assert.deepEqual([server.isRotating, existsSync(file)], [false, false]);
   });
 
-  it("hands out nothing if OpenBao returns fewer shares than there are key holders", async () => {
+  it("writes no file of shares if OpenBao returns fewer shares than there are key holders", async () => {
     const { run, file, server } = rotating();
     server.messages.pop();
     await assert.rejects(run(), /did not return one key share for each key holder/);
     assert.deepEqual([server.hasNewKey, existsSync(file)], [false, false]);
   });
 
-  it("does not take a failure of the server for a key that has been replaced", async () => {
+  it("reports an HTTP 500 during the rotation as a failure, and not as a sign that the key was already replaced", async () => {
     const { answers, run } = rotating();
     answers[GIVE] = () => failing(500);
     await assert.rejects(run(), /the rotation.*500|500.*the rotation/);
@@ -107,19 +109,19 @@ describe("step harden-shares", () => {
     assert.deepEqual(asked, []);
   });
 
-  it("replaces a key that has the wanted number of shares already", async () => {
+  it("replaces the key even if it already has the requested number of shares", async () => {
     const { run, server } = rotating(undefined, { t: 2, n: 2 });
     assert.equal((await run()).result, "done");
     assert.equal(server.hasNewKey, true);
   });
 
-  it("does not take such a key for a new one if the key Secret has a wrong key (F24)", async () => {
+  it("refuses if the key Secret has a wrong key, even if the server already has the requested number of shares (F24)", async () => {
     const { answers, run } = rotating(undefined, { t: 2, n: 2 });
     answers[GIVE] = () => failing(400);
     await refuses(run(), "F24", /no key shares were created/);
   });
 
-  it("finishes after a run that was killed once the key holders had verified the new key", async () => {
+  it("finishes without creating other shares if a run was interrupted after the key holders had verified the new key", async () => {
     const { answers, run, file } = rotating();
     const removePolicy = "DELETE sys/policies/acl/check-key-share";
     answers[removePolicy] = () => failing(500);

@@ -30,7 +30,7 @@ async function withPodTemplate(spec: object) {
   return { fixture, context: fixture.with({ harden }) };
 }
 
-describe("a reference to the old key that stage harden cannot remove", () => {
+describe("a pod's reference to the old unseal key that stage harden cannot remove from the values", () => {
   for (const [what, spec] of Object.entries({
     "a projected Secret": projected({}),
     "a projected data key": projected({ items: [{ key: "unseal-key" }] }),
@@ -38,14 +38,14 @@ describe("a reference to the old key that stage harden cannot remove", () => {
     "a sidecar": { containers: [SERVER, helper("unseal-key")] },
     "an init container": { initContainers: [helper("unseal-key")] },
   }))
-    it(`keeps the key in its Secret: ${what}`, async () => {
+    it(`makes step remove-old-key refuse and leave the key in its Secret (${what})`, async () => {
       const { fixture, context } = await withPodTemplate(spec);
       await refuses(runPhases(removeOldKey, context), "F92", /(volume|container) "\w+"/, /run restart/);
       assert.deepEqual(fixture.kube.writesTo(`${SECRETS}/${name}`), []);
       assert.equal((await sealValues.observe(context)).state, "done");
     });
 
-  it("counts in a running pod, whose containers read the Secret at each restart", async () => {
+  it("makes step remove-old-key refuse even if only a running pod has it, because a restarted container reads the Secret again", async () => {
     const { fixture, context } = await withPodTemplate({});
     fixture.kube.patch("/api/v1/namespaces/openbao/pods/openbao-1", {
       spec: { containers: [SERVER, helper("unseal-key")] },
@@ -53,13 +53,13 @@ describe("a reference to the old key that stage harden cannot remove", () => {
     await refuses(runPhases(removeOldKey, context), "F92", /container "helper"/);
   });
 
-  it("is refused before the Helm values change", async () => {
+  it("makes step seal-values refuse before it changes the Helm values", async () => {
     const { fixture, context } = await withPodTemplate(projected({}));
     fixture.rendered("raft");
     await refuses(runPhases(sealValues, context), "F92", /volume "all"/);
   });
 
-  it("may be optional, or name only the token", async () => {
+  it("does not block step remove-old-key if it is optional, or names only the root token", async () => {
     for (const more of [{ optional: true }, { items: [{ key: "root-token" }] }]) {
       const { context } = await withPodTemplate({
         ...projected(more),

@@ -16,7 +16,7 @@ import { OUR_LABELS } from "../../../../components/cluster/fieldOwners";
 const TOKEN = "s.canaryCanaryCanary000001";
 const KEPT = `${SECRETS}/openbao-unseal-kept-1`;
 
-describe("the old key after a change of the seal (F26)", () => {
+describe("step remove-old-key (F26)", () => {
   let folder: string;
   beforeEach(() => (folder = tempFolder("old-key")));
 
@@ -34,7 +34,7 @@ describe("the old key after a change of the seal (F26)", () => {
     return { fixture, keepKeyIn, proved, context: fixture.with({ harden }) };
   }
 
-  it("goes into its file first, and then out of the cluster; the token stays", async () => {
+  it("saves the old key to a private file, removes it from the key Secret and deletes the Secret's copy, but keeps the root token", async () => {
     const { fixture, context, keepKeyIn, proved } = await hardened();
     await proved();
     await runPhases(removeOldKey, context);
@@ -46,7 +46,7 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
   });
 
-  it("is removed with the fallback Secret of a reseed, but not from a user's Secret, and not once the step is done", async () => {
+  it("deletes the fallback Secret of a reseed but not a user's similar Secret, and deletes nothing once the step is done", async () => {
     const { fixture, context, proved } = await hardened();
     const [ours, theirs] = [`${SECRETS}/openbao-unseal-init-a`, `${SECRETS}/openbao-unseal-init-b`];
     const data = { "unseal-key": "a2V5" };
@@ -59,7 +59,9 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
   });
 
-  /** The step with this key Secret. @returns what is left of the Secret, and the lines of the file */
+  /**
+   * Runs the step with this key Secret. Returns what is left of the Secret, and the lines of the saved file.
+   */
   async function removedFrom(
     texts: Record<string, string | Buffer>,
     unsealKey: string | string[],
@@ -95,13 +97,13 @@ describe("the old key after a change of the seal (F26)", () => {
   }
 
   for (const [form, init] of Object.entries(initOutputs(SHARES, TOKEN)))
-    it(`leaves the output of an init, and the token stays there: ${form}`, async () => {
+    it(`removes the key shares from a stored output of "bao operator init", and keeps the token in it (${form})`, async () => {
       const { text, kept } = await removedFrom({ init }, "init", "init");
       assert.deepEqual(kept, SHARES.map(hexOf));
       assert.doesNotMatch(text.replace(TOKEN, ""), /[\w+/\\]{30}/);
     });
 
-  it("leaves keys of the Secret that the config does not name, too; what is not of it stays", async () => {
+  it("also removes shares of the old key from data keys that the config does not name, and keeps unrelated data", async () => {
     const [a = "", b = "", c = ""] = SHARES;
     const init = initOutputs(SHARES, TOKEN).JSON;
     const other = Buffer.alloc(33, 9).toString("base64");
@@ -113,7 +115,7 @@ describe("the old key after a change of the seal (F26)", () => {
     );
   });
 
-  it("stays until a restart has proved that nothing needs it, and until it is kept", async () => {
+  it("removes nothing until the servers were restarted without the old key, or if the file for the key has other content", async () => {
     const { fixture, context, keepKeyIn, proved } = await hardened();
     await assert.rejects(runPhases(removeOldKey, context), /no restart has proved/);
     await proved();
@@ -122,7 +124,7 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.notEqual(fixture.kube.peek(KEPT), undefined);
   });
 
-  it("leaves the key Secret last: whoever writes that takes the key out, and the next run needs it no more", async () => {
+  it("deletes the copy but refuses to edit a key Secret that Flux writes, and is done once the key is gone from that Secret", async () => {
     const { fixture, context, proved } = await hardened();
     await proved();
     const labels = { "kustomize.toolkit.fluxcd.io/name": "apps" };
@@ -134,7 +136,7 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.equal((await runPhases(removeOldKey, context)).result, "already-done");
   });
 
-  it("does not take the only key of another store with it, which a copy may contain", async () => {
+  it("saves another store's key, which a copy of the key Secret contains, to a file of its own before it deletes that copy", async () => {
     const { fixture, context, keepKeyIn, proved } = await hardened();
     await proved();
     const holding = (key: string) => ({ data: { "unseal-key": Buffer.from(key).toString("base64") } });
@@ -157,7 +159,7 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.ok(fixture.said.some((line) => line.includes(file)) && !fixture.said.join().includes(other));
   });
 
-  it("stays in a Secret that another object owns (I49)", async () => {
+  it("refuses to change a key Secret that another object owns (I49)", async () => {
     const { fixture, context, proved } = await hardened();
     await proved();
     fixture.kube.patch(KEY_SECRET, {
@@ -168,7 +170,7 @@ describe("the old key after a change of the seal (F26)", () => {
     assert.deepEqual(fixture.kube.peek(KEY_SECRET), before);
   });
 
-  it("is reported if something writes it back at once (I49)", async () => {
+  it("fails if something writes the old key back into the Secret at once (I49)", async () => {
     const { fixture, context, proved } = await hardened();
     await proved();
     const before = fixture.kube.peek<{ data: object }>(KEY_SECRET)!;
@@ -189,7 +191,7 @@ describe("the old key after a change of the seal (F26)", () => {
     ["a variable", { env: [{ name: "KEY", valueFrom: { secretKeyRef: { name: "openbao-unseal" } } }] }, []],
     ["a volume", {}, [{ name: "key", secret: { secretName: "openbao-unseal" } }]],
   ] as const)
-    it(`stays while the pods still use it through ${what} (F53)`, async () => {
+    it(`refuses, and changes no Secret, while the pods still use the old key through ${what} (F53)`, async () => {
       const { fixture, context, proved } = await hardened();
       await proved();
       const spec = { containers: [{ name: "openbao", ...server }], volumes };
@@ -201,7 +203,7 @@ describe("the old key after a change of the seal (F26)", () => {
       );
     });
 
-  it("stays once the Lease is lost to another run (F9)", async () => {
+  it("removes nothing once it has lost the Lease to another run (F9)", async () => {
     const { fixture, context, proved } = await hardened();
     await proved();
     const lost = new Error("the Lease is lost");

@@ -31,7 +31,7 @@ describe("step revoke-root-token (I44)", () => {
     assert.deepEqual(secret(), before);
   });
 
-  it("does not take a token that OpenBao fails to look up for a revoked one", async () => {
+  it("fails, and does not treat the root token as revoked, if looking it up fails with HTTP 500", async () => {
     const { answers, asked, run, secret } = ready();
     const before = secret();
     answers[LOOK_UP] = ({ isRoot }) => (isRoot ? failing(500) : withData({ policies: ["raft-migration"] }));
@@ -46,7 +46,7 @@ describe("step revoke-root-token (I44)", () => {
     assert.ok(!asked.includes(REVOKE));
   });
 
-  it("keeps the key shares that are stored in one value with the token", async () => {
+  it("removes only the token if the key shares and the token are stored in one value of the Secret", async () => {
     const { fixture, run, secret } = ready({ init: initOutputs(SHARES, ROOT_TOKEN).JSON });
     const keySecret = { name: "openbao-unseal", unsealKey: "init", rootToken: "init" };
     assert.equal((await run({ keySecret })).result, "done");
@@ -56,7 +56,7 @@ describe("step revoke-root-token (I44)", () => {
     assert.equal((await run({ keySecret })).result, "already-done");
   });
 
-  it("fails if something writes the token back at once", async () => {
+  it("fails if something writes the token back into the key Secret at once", async () => {
     const { fixture, run, secret } = ready();
     const data = secret();
     fixture.kube.onWrite(({ path }) => path === KEY_SECRET && void fixture.kube.put(path, { data }));

@@ -19,14 +19,14 @@ describe("step rotate-key", () => {
     ["refuses the rotation", failing(500), /the new encryption key/],
     ["accepts the rotation but keeps its key", NO_CONTENT, /still encrypts with its key number 1/],
   ] as const)
-    it(`is not done if OpenBao ${what}`, async () => {
+    it(`fails, and is not recorded as done, if OpenBao ${what}`, async () => {
       const { fixture, answers, run } = await restarted();
       answers[ROTATE] = () => reply;
       await assert.rejects(run(), says);
       assert.equal(await fixture.context.journal.done("rotate-key"), undefined);
     });
 
-  it("does not rotate a second time after the reply was lost", async () => {
+  it("does not rotate a second time if the rotation succeeded but its reply was lost", async () => {
     const { answers, keyring, run } = await restarted();
     answers[ROTATE] = () => {
       keyring.term++;

@@ -4,8 +4,8 @@ import { sealMigration } from "../../../../components/steps/harden/sealMigration
 import { sealValues } from "../../../../components/steps/harden/sealValues";
 import { SealFixture } from "../../../support/fixtures/sealFixture";
 
-describe("the change of the seal (I45)", () => {
-  it("takes the standbys from the highest ordinal down, so that one that is not ready holds up no other pod, and the former leader once another one leads", async () => {
+describe("the migration to a new seal (I45)", () => {
+  it("restarts the standbys from the highest ordinal down and the former leader last, and leaves all of them unsealed", async () => {
     const { context, removed, nodes } = new SealFixture("seal-migration");
     const { result, observed } = await runPhases(sealMigration, context);
     assert.equal(result, "done");
@@ -17,14 +17,14 @@ describe("the change of the seal (I45)", () => {
     assert.equal((await runPhases(sealMigration, context)).result, "already-done");
   });
 
-  it("restarts each once where the servers call the seal otherwise than its stanza does", async () => {
+  it("restarts each server only once, even if the servers report another seal type than the stanza names", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.reported = "acme-kms";
     await fixture.run(sealMigration);
     assert.deepEqual(fixture.removed, ["openbao-2", "openbao-1", "openbao-0"]);
   });
 
-  it("stops at the first server that comes back with the old seal", async () => {
+  it("fails, and restarts no further server, if the first one comes back with the old seal", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.reported = "shamir";
     await assert.rejects(
@@ -34,21 +34,21 @@ describe("the change of the seal (I45)", () => {
     assert.deepEqual(fixture.removed, ["openbao-2"]);
   });
 
-  it("does not begin where the servers have another auto-unseal from elsewhere than their ConfigMap", async () => {
+  it("is refused if the servers already use an auto-unseal that their ConfigMap does not show", async () => {
     const fixture = new SealFixture("seal-values");
     fixture.rendered("raft");
     fixture.nodes["openbao-0"] = { loaded: (fixture.stored = "awskms"), sealed: false };
     await assert.rejects(fixture.run(sealValues), /already use auto-unseal \(awskms\)/);
   });
 
-  it("opens first what a run that died has left sealed, and restarts only the others", async () => {
+  it("does not restart a server that an interrupted run left sealed with the new seal, and restarts only the others", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.nodes["openbao-1"] = { loaded: "static", sealed: true };
     await fixture.run(sealMigration);
     assert.deepEqual(fixture.removed, ["openbao-2", "openbao-0"]);
   });
 
-  it("goes on where the leader was lost, and a node with the new seal leads already", async () => {
+  it("restarts only the remaining servers if a node with the new seal has already become the leader", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.nodes["openbao-2"] = { loaded: "static", sealed: false };
     fixture.lead("openbao-2");
@@ -56,7 +56,7 @@ describe("the change of the seal (I45)", () => {
     assert.deepEqual(fixture.removed, ["openbao-0", "openbao-1"]);
   });
 
-  it("touches no second server while the first does not open", async () => {
+  it("does not restart a second server while the first one remains sealed", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.keyIsThere = false;
     await assert.rejects(fixture.run(sealMigration), /openbao-2 to be unsealed/);
@@ -65,7 +65,7 @@ describe("the change of the seal (I45)", () => {
     assert.equal(fixture.leader, "openbao-0");
   });
 
-  it("stops where somebody has taken the seal out of the values (F53)", async () => {
+  it("restarts no server if somebody has removed the seal from the Helm values (F53)", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.rendered("raft");
     await assert.rejects(fixture.run(sealMigration), /reverted the Helm values of stage harden/);

@@ -16,7 +16,7 @@ type Values = {
   server: { ha: { raft: { config: string } }; postStart?: string[]; volumes: { secret?: object }[] };
 };
 
-/** A landed move, whose chart is rendered again each time that the values change. */
+/** A migration after stage land. Its chart is rendered again whenever the values change. */
 class Landed {
   readonly fixture = new StepFixture("seal-values");
   context!: AnyContext;
@@ -56,7 +56,7 @@ class Landed {
     kube.put(STATEFUL_SET, { ...set, spec: { ...set.spec, template, updateStrategy: { type } } } as never);
   }
 
-  /** Flux applies the HelmRelease from this commit. */
+  /** Simulates that Flux's source is at this commit. */
   follow(commit: string): void {
     const sourceRef = { kind: "GitRepository", name: "flux-system" };
     this.fixture.kube.put(OWNER, { metadata: { name: "infra" }, spec: { sourceRef } } as never);
@@ -65,12 +65,12 @@ class Landed {
   }
 }
 
-describe("the values with another seal (I45, F69)", () => {
+describe("step seal-values (I45, F69)", () => {
   let landed: Landed;
   beforeEach(() => (landed = new Landed()));
   const branch = () => landed.checkout.git("rev-parse", "openbao-raft-harden");
 
-  it("get into Git, and into a HelmRelease that no Kustomization applies", async () => {
+  it("commits the values with the new seal, and writes them directly to a HelmRelease that no Kustomization manages", async () => {
     const { context, checkout } = await landed.make();
     assert.equal((await runPhases(sealValues, context)).result, "done");
     assert.match(landed.live.server.ha.raft.config, /seal "static"/);
@@ -79,7 +79,7 @@ describe("the values with another seal (I45, F69)", () => {
     assert.equal((await runPhases(sealValues, context)).result, "already-done");
   });
 
-  it("wait for the merge where Flux applies them from Git", async () => {
+  it("leaves a HelmRelease that Flux applies from Git unchanged, and waits for the merge and then for Flux", async () => {
     const { context, checkout, fixture } = await landed.make();
     landed.follow(checkout.git("rev-parse", "HEAD"));
     const labels = Object.fromEntries(
@@ -95,7 +95,7 @@ describe("the values with another seal (I45, F69)", () => {
     await assert.rejects(runPhases(sealValues, context), /Flux to apply the values/);
   });
 
-  it("are refused where they would restart all servers at once", async () => {
+  it("refuses if the update strategy is RollingUpdate, because the new values would restart the servers", async () => {
     const { context } = await landed.make("RollingUpdate");
     await assert.rejects(runPhases(sealValues, context), /updateStrategy RollingUpdate/);
     assert.doesNotMatch(landed.live.server.ha.raft.config, /seal/);
