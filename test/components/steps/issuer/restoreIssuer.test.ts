@@ -20,7 +20,10 @@ const [OLD, TEAM, NEW] = [
 ];
 const ok = (data: object): OpenBaoReply => ({ status: 200, body: { data } });
 
-/** A server with the namespace team/, whose issuers were recorded, and were then lost in the copy. */
+/**
+ * Simulates a server with the namespace team/. Its issuers were recorded, and were then lost in the copy to
+ * Raft.
+ */
 async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEAM }) {
   const fixture = await pausedOnRaft("restore-issuer").rendered("raft").provenKey();
   const server = { issuers: recorded, mayWrite: true, writes: 0 };
@@ -59,7 +62,7 @@ async function offeredIds(run: Promise<unknown>): Promise<string[]> {
 }
 
 describe("the issuer of identity tokens in the cutover (F120)", () => {
-  it("is written in each namespace by the step that unseals, which says how long it was missing", async () => {
+  it("is written back in each namespace by the unseal step, which reports how long it was missing", async () => {
     const { fixture, server, context, pending, run } = await copied();
     await unseal.act(context({ step: "unseal-0" }));
     assert.deepEqual([server.issuers, await pending()], [{ "": OLD, "team/": TEAM }, undefined]);
@@ -69,7 +72,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.doesNotMatch(fixture.said.join(), /no namespace has an issuer/);
   });
 
-  it("is written by the next run if the first has died, and then never again", async () => {
+  it("is written back by step restore-issuer if the unseal step has not done so, and only once", async () => {
     const { server, run } = await copied();
     await run();
     assert.deepEqual(server.issuers, { "": OLD, "team/": TEAM });
@@ -78,7 +81,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.deepEqual(server.issuers, {});
   });
 
-  it("does not keep the outage going if the token may not write it, but stops the stage until it is typed", async () => {
+  it("does not make the unseal step fail if the token may not write it, but step restore-issuer refuses until the user has set it", async () => {
     const { fixture, server, context, run } = await copied();
     server.mayWrite = false;
     const typed =
@@ -92,7 +95,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.equal((await run()).result, "done");
   });
 
-  it("does not replace one that somebody has set on Raft, and passes once that is accepted", async () => {
+  it("is not overwritten if somebody has set another one on Raft, and the step refuses until the user accepts that", async () => {
     const { server, run } = await copied();
     server.issuers = { "": NEW };
     await refuses(run(), "F120", /somebody has set another one since/);
@@ -112,7 +115,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
       assert.deepEqual([server.issuers, jobs.length], [expected, 1]);
     });
 
-  it("offers a way on if the old file storage cannot be read", async () => {
+  it("can be accepted as unchecked after a refusal if it cannot be read from the old file storage", async () => {
     const { fixture, ends, run } = await copied({});
     await fixture.done("fence-file-storage", { issuerFiles: "another digest" });
     ends.log = () => '@result 24 {"problem":"no-space"}';
@@ -120,7 +123,7 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.equal((await run({ accepted: await offeredIds(run()) })).observed["isUnchecked"], true);
   });
 
-  it("costs a store without an issuer no Job, no write and no record", async () => {
+  it("needs no Job, no write and no journal record if no namespace has one", async () => {
     const { fixture, server, jobs, run } = await copied({});
     await run();
     const steps = (await fixture.context.journal.entries()).map(({ step }) => step);
@@ -128,21 +131,21 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
     assert.match(fixture.said.join(), /no namespace has an issuer/);
   });
 
-  it("is left to the user if an earlier release has finished the cutover", async () => {
+  it("is not restored if an earlier release has already finished the cutover", async () => {
     const { fixture, run } = await copied({});
     await fixture.done("fence-file-storage");
     await fixture.done("compare-cutover");
     assert.equal((await run()).result, "already-done");
   });
 
-  it("is refused before the stop if the journal has no room for all issuers", () =>
+  it("causes a refusal before the stop if the issuers are too large to be recorded in the journal", () =>
     refuses(copied({ "": `https://${"a".repeat(100_000)}` }), "F120", /the journal has room for 100000/));
 });
 
 describe("the issuer of identity tokens in a rollback (F120)", () => {
   const ROLLBACK = { step: "rollback-issuer" };
 
-  /** Copies the data back, which revives the issuers from before the cutover. */
+  /** Simulates the copy back to file storage, which brings back the issuers from before the cutover. */
   async function copyBack(
     { fixture, server }: Awaited<ReturnType<typeof copied>>,
     facts: object = { kept: 7 },
@@ -151,7 +154,7 @@ describe("the issuer of identity tokens in a rollback (F120)", () => {
     server.issuers = { "": OLD, "team/": TEAM };
   }
 
-  it("is the one on Raft, also where it was removed there", async () => {
+  it("is set to the value that it had on Raft, and is removed if it was removed on Raft", async () => {
     const store = await copied();
     await store.run();
     store.server.issuers = { "": NEW };
@@ -161,7 +164,7 @@ describe("the issuer of identity tokens in a rollback (F120)", () => {
     assert.deepEqual(store.server.issuers, { "": NEW, "team/": "" });
   });
 
-  it("is the one from before the cutover if that has never arrived on Raft", async () => {
+  it("keeps its value from before the cutover if that value was never written to Raft", async () => {
     const store = await copied();
     await recordRaftIssuers(store.context());
     await copyBack(store);
@@ -169,7 +172,7 @@ describe("the issuer of identity tokens in a rollback (F120)", () => {
     assert.deepEqual(store.server.issuers, { "": OLD, "team/": TEAM });
   });
 
-  it("is not written into the old file storage", async () => {
+  it("is not written if the rollback returns to the old file storage and discards the writes", async () => {
     const store = await copied();
     store.server.issuers = { "": NEW };
     await recordRaftIssuers(store.context());
@@ -177,7 +180,7 @@ describe("the issuer of identity tokens in a rollback (F120)", () => {
     assert.deepEqual([(await store.run(ROLLBACK)).result, store.server.writes], ["already-done", 0]);
   });
 
-  it("is reported as not known if Raft could not be asked", async () => {
+  it("is reported as unchecked if it could not be read from Raft", async () => {
     const store = await copied();
     await copyBack(store);
     assert.equal((await store.run(ROLLBACK)).observed["isUnchecked"], true);
