@@ -10,17 +10,17 @@ async function landed() {
   return fixture.done("resume");
 }
 
-describe("step ending", () => {
-  it("is refused before the move has landed", () => refusesToAct(ending, oneNode("ending"), "F72"));
+describe("step ending, which prints the final summary,", () => {
+  it("refuses if step resume has not run yet", () => refusesToAct(ending, oneNode("ending"), "F72"));
 
-  it("finds its work done the second time", async () => {
+  it("finds nothing to do the second time", async () => {
     const fixture = await landed();
     await fixture.run(ending);
     fixture.kube.writes.length = 0;
     await findsDone(ending, fixture);
   });
 
-  it("does not promise the old file storage on a claim that has replaced the first one", async () => {
+  it("does not mention the old file storage if the volume claim that had it has been replaced", async () => {
     const fixture = oneNode("ending").rendered("raft");
     for (const step of ["pause", "stop", "carry", "unseal-0", "resume"]) await fixture.done(step);
     const metadata = { creationTimestamp: new Date(Date.now() + 60_000).toISOString() };
@@ -41,7 +41,7 @@ describe("step ending", () => {
       assert.match(fixture.said.join("\n"), place);
     });
 
-  it("says what stays, which volume goes with its claim, that no snapshot is proved, and where to read about 2.7 (hazard F38)", async () => {
+  it("lists what remains, the volumes that would be deleted with their claims, the missing snapshot and the link about 2.7 (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
       ["data", "Retain"],

@@ -17,7 +17,7 @@ const OWNED: HelmRelease = { metadata: { labels: { "kustomize.toolkit.fluxcd.io/
 
 const AUTHOR = ["-c", "user.name=t", "-c", "user.email=t@localhost"];
 
-describe("the proof that Git says standalone (hazard I1)", () => {
+describe("the rollback's check that Git selects the standalone server (hazard I1)", () => {
   let made: LandingCheckout;
   let dir: string;
   let checkout: string;
@@ -39,7 +39,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     if (known) Object.assign(context.input, { git: settings() });
     return checkGitIsStandalone(context, fluxRelease(release));
   };
-  /** The checkout's main branch at a remote of its own. */
+  /** Gives the checkout a new remote that has its main branch. */
   const publish = (): string => {
     const remote = join(dir, "remote.git");
     git(dir, "clone", "--quiet", "--bare", checkout, remote);
@@ -47,16 +47,16 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     return remote;
   };
 
-  it("needs no checkout where no Kustomization writes the HelmRelease", async () =>
+  it("passes without a checkout if no Kustomization writes the HelmRelease", async () =>
     assert.equal((await proof({}, false)).standalone, true));
 
-  it("is not given without a checkout", async () =>
+  it("fails without a checkout if a Kustomization writes the HelmRelease", async () =>
     assert.equal((await proof(OWNED, false)).standalone, false));
 
-  it("is what the branch says that is checked out, where there is no remote", async () =>
+  it("passes if there is no remote and the checked-out branch has the standalone values", async () =>
     assert.deepEqual(await proof(), { standalone: true, why: "branch main has the standalone values" }));
 
-  it("is not given by a branch that asks for Raft", async () => {
+  it("fails if the checked-out branch has the values for Raft", async () => {
     await landIt();
     git(checkout, "switch", "--quiet", "main");
     git(checkout, "merge", "--quiet", "openbao-raft");
@@ -67,21 +67,21 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     });
   });
 
-  it("is not given where only the change set's own branch is at hand", async () => {
+  it("fails if there is no remote and the migration's own branch is checked out", async () => {
     await landIt();
     const { standalone, why } = await proof();
     assert.equal(standalone, false);
     assert.match(why, /branch openbao-raft is checked out, and there is no remote/);
   });
 
-  it("is what the remote's newest commit says, whatever is checked out", async () => {
+  it("uses the remote's newest commit, whichever branch is checked out", async () => {
     publish();
     await landIt();
     const { standalone, why } = await proof();
     assert.equal(standalone, true, why);
   });
 
-  it("is fetched where the checkout is behind its remote, and is not given when that commit asks for Raft", async () => {
+  it("fetches if the checkout is behind its remote, and fails if the fetched commit has the values for Raft", async () => {
     const remote = publish();
     const other = join(dir, "other");
     git(dir, "clone", "--quiet", remote, other);
@@ -96,7 +96,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     assert.match((await proof()).why, /has the values for Raft.* Revert that first/);
   });
 
-  it("is not given while the branch of stage land lies at the remote: somebody may merge it (I4, F69)", async () => {
+  it("fails while the remote has the branch of stage land, because somebody may merge it (I4, F69)", async () => {
     publish();
     await landIt();
     git(checkout, "push", "--quiet", "origin", "openbao-raft");
@@ -108,7 +108,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     assert.equal((await proof()).standalone, true);
   });
 
-  it("is not given while Flux follows another branch than the remote's main one, and that asks for Raft (I1, I4)", async () => {
+  it("fails if Flux follows a branch other than main that has the values for Raft (I1, I4)", async () => {
     publish();
     await landIt();
     git(checkout, "push", "--quiet", "origin", "openbao-raft:refs/heads/production");
@@ -137,7 +137,7 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     assert.equal((await follows(`production@sha1:${main}`)).standalone, true);
   });
 
-  it("is asked for with Helm, too: whoever upgrades next takes the values from the remote (I1)", async () => {
+  it("also fails with delivery helm if the config names a checkout whose remote has the values for Raft (I1)", async () => {
     publish();
     await landIt();
     git(checkout, "push", "--quiet", "origin", "openbao-raft:refs/heads/main");
@@ -151,11 +151,11 @@ describe("the proof that Git says standalone (hazard I1)", () => {
     assert.match((await helm(settings())).why, /has the values for Raft.* Revert that first/);
   });
 
-  it("is not given by a remote that gives no answer", async () => {
+  it("fails if the remote cannot be reached", async () => {
     git(checkout, "remote", "add", "origin", join(dir, "nowhere"));
     assert.equal((await proof()).standalone, false);
   });
-  it("tells no token of a remote's address, which goes into the journal", async () => {
+  it("leaves a token or password of the remote's URL out of its message, which is stored in the journal", async () => {
     const server = createServer((_, response) =>
       response.writeHead(401, { "www-authenticate": 'Basic realm="git"' }).end(),
     ).listen(0, "127.0.0.1");

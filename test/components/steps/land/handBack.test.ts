@@ -33,7 +33,7 @@ const shared = (field: string) => ({
   ],
 });
 
-/** A resumed HelmRelease from kubectl, from which the migration has taken two fields. */
+/** Returns a resumed HelmRelease that kubectl applied. The migration has taken over two of its fields. */
 function resumed(step: string, values: object): StepFixture {
   const fixture = new StepFixture(step).release(values);
   const annotations = {
@@ -56,10 +56,10 @@ const landed = () =>
   resumed("hand-back", { server: { ...RAFT_VALUES.server, standalone: { enabled: false } } }).done("resume");
 
 describe("step hand-back", () => {
-  it("is refused while the release is paused", () =>
+  it("refuses if step resume has not run yet", () =>
     refusesToAct(handBack, resumed("hand-back", RAFT_VALUES), "F72"));
 
-  it("leaves no field manager or annotation of the program, and changes no spec", async () => {
+  it("removes the program's field managers and annotations, and changes no spec", async () => {
     const fixture = await landed();
     fixture.kube.put(CRON_JOB, { metadata: shared("suspend"), spec: { suspend: false } });
     fixture.kube.patch(STATEFUL_SET, { metadata: shared("replicas") });
@@ -74,13 +74,13 @@ describe("step hand-back", () => {
     await findsDone(handBack, fixture);
   });
 
-  it("returns each field to its owner from before the pause", async () => {
+  it("returns each field to the field manager that owned it before the pause", async () => {
     const fixture = await landed();
     await fixture.run(handBack);
     assert.deepEqual([owners(fixture, RETRIES), owners(fixture, STANDALONE)], [["kubectl"], ["kubectl"]]);
   });
 
-  it("has Flux apply a HelmRelease that already equals Git, so that Flux owns the values", async () => {
+  it("makes Flux apply the HelmRelease again although it already equals Git, so that Flux owns the values", async () => {
     const flux = await LandedFixture.make(true, new StepFixture("hand-back"));
     const { fixture, kube, values } = flux;
     const ours = applied(OUR_MANAGERS.values, STANDALONE);
@@ -95,7 +95,7 @@ describe("step hand-back", () => {
     assert.deepEqual(managers(fixture, OWNER), ["kubectl"]);
   });
 
-  it("restores the interval of a HelmRelease that Flux leaves alone", async () => {
+  it("restores the interval that it changed to provoke an apply if Flux does not apply the HelmRelease", async () => {
     const flux = await LandedFixture.make(true, new StepFixture("hand-back"));
     flux
       .release(flux.values, [applied("kubectl", RETRIES), applied(OUR_MANAGERS.values, STANDALONE)])
@@ -105,7 +105,7 @@ describe("step hand-back", () => {
     assert.equal(at(flux.kube.peek(RELEASE), ...INTERVAL), "5m");
   });
 
-  it("gives the pod that has copied the data the revision that it runs, and not a newer one", async () => {
+  it("labels the pod that copied the data with the revision that it really runs, and not with a newer one", async () => {
     const fixture = (await landed()).statefulSet(3, "newer");
     fixture.kube.patch(POD, { metadata: { annotations: { [CHART_REVISION]: "without-copy" } } });
     await fixture.run(handBack);
@@ -113,7 +113,7 @@ describe("step hand-back", () => {
     assert.deepEqual([labels?.["controller-revision-hash"], annotations], ["without-copy", {}]);
   });
 
-  it("repeats a patch after a conflict, and only warns of one that is denied", async () => {
+  it("retries a patch after a conflict, and only warns if the patch is forbidden", async () => {
     const fixture = await landed();
     fixture.kube.patch(STATEFUL_SET, { metadata: shared("replicas") });
     const statuses = [409, 403];
@@ -128,8 +128,8 @@ describe("step hand-back", () => {
   });
 });
 
-describe("the end of a rollback", () => {
-  it("hands the HelmRelease back, too", async () => {
+describe("step rollback-flux, at the end of a rollback,", () => {
+  it("returns the HelmRelease's fields to their earlier field managers, and removes the program's annotations", async () => {
     const fixture = resumed("rollback-flux", OLD_VALUES).rendered("file");
     await fixture.run(rollbackFlux);
     assert.deepEqual([owners(fixture, RETRIES), owners(fixture, STANDALONE)], [["kubectl"], ["kubectl"]]);

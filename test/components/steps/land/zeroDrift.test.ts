@@ -23,17 +23,17 @@ const SERVICE = "/api/v1/namespaces/openbao/services/openbao";
 const READY = { type: "Ready", status: "True", observedGeneration: 1 };
 const AT = "2026-11-24T11:00:00Z";
 
-/** The StatefulSet's first. */
+/** Returns the StatefulSet's first container. */
 function containerOf(spec: object): Record<string, unknown> {
   const { template } = spec as { template: { spec: { containers: Record<string, unknown>[] } } };
   return template.spec.containers[0]!;
 }
 
-describe("the proof that what was landed is what runs (I39)", () => {
+describe("step zero-drift, which checks that the cluster runs what was landed (I39),", () => {
   let landed: LandedFixture;
   beforeEach(async () => (landed = (await LandedFixture.make()).onRun()));
 
-  it("holds for values, Helm's record, objects with the API server's defaults, and pods; twice is harmless", async () => {
+  it("passes if values, Helm's record, objects and pods match despite the API server's defaults, and has nothing to do the second time", async () => {
     const { result, observed } = await landed.run();
     assert.equal(result, "done");
     assert.deepEqual(
@@ -51,7 +51,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
     assert.equal((await landed.run()).result, "already-done");
   });
 
-  it("waits for step resume: before it Flux is paused and proves nothing (I39)", async () => {
+  it("refuses if step resume is not done, because Flux is still paused (I39)", async () => {
     landed.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     await assert.rejects(landed.run(), {
       name: "Refused",
@@ -59,8 +59,8 @@ describe("the proof that what was landed is what runs (I39)", () => {
     });
   });
 
-  describe("values of the HelmRelease (I1)", () => {
-    it("names a value that somebody wrote after step resume, with the writer (I1, F53)", async () => {
+  describe("when it compares the HelmRelease with Git (I1),", () => {
+    it("reports a value that somebody added after step resume, with its field manager (I1, F53)", async () => {
       const changed = landed.valuesWith((server) => (server["logLevel"] = CANARY));
       const path = ["spec", "values", "server", "logLevel"];
       landed.release(changed, [byFlux(landed.values), managedBy("kubectl-edit", "Update", AT, [path])]);
@@ -71,13 +71,13 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("names a changed value that this program owns, even where Flux is its only writer (I1)", async () => {
+    it("reports a change to a value that the migration set, even if Flux is its only field manager (I1)", async () => {
       const changed = landed.valuesWith((server) => (server["standalone"] = { enabled: true }));
       landed.release(changed).helm({ values: changed });
       await landed.refused(/spec\.values\.server\.standalone\.enabled \(differs from Git\)/);
     });
 
-    it("accepts the standalone config that the commit has removed, if another writer keeps it alive", async () => {
+    it("accepts the standalone config that the commit removed if another field manager still owns it", async () => {
       const kept = landed.valuesWith((server) => (server["standalone"] = { enabled: false, config: "old" }));
       const path = ["spec", "values", "server", "standalone", "config"];
       landed.release(kept, [byFlux(landed.values), managedBy("kubectl-edit", "Update", AT, [path])]);
@@ -85,7 +85,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.deepEqual((await landed.run()).observed["besides"], []);
     });
 
-    it("takes what Flux alone wrote for a patch of an overlay, and says so", async () => {
+    it("accepts other differences that only Flux wrote as patches of an overlay, and lists them", async () => {
       const patched = landed.valuesWith((server) => {
         server["logLevel"] = "debug";
         delete server["resources"];
@@ -95,20 +95,20 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.deepEqual(observed["besides"], ["server.resources", "server.logLevel"]);
     });
 
-    it("names a value that was removed by hand: another run of Flux puts it back, and it shows (I1)", async () => {
+    it("reports a value that was removed by hand, which shows when Flux applies Git again (I1)", async () => {
       const removed = landed.valuesWith((server) => delete server["resources"]);
       landed.release(removed).helm({ values: removed });
       landed.onRun(() => landed.release());
       await landed.refused(/spec\.values\.server\.resources \(changed when Flux applied Git again\)/);
     });
 
-    it("names a field of the HelmRelease besides the values that Flux puts back (I1)", async () => {
+    it("reports a field outside the values that changes when Flux applies Git again (I1)", async () => {
       landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { timeout: "1h" }));
       landed.onRun(() => landed.edit(RELEASE, ({ spec }) => Reflect.deleteProperty(spec, "timeout")));
       await landed.refused(/HelmRelease openbao spec\.timeout \(changed when Flux applied Git again/);
     });
 
-    it("compares this program's values alone where nothing applies Git, and says so", async () => {
+    it("compares only the migration's own values, and records that, if the Kustomization is suspended", async () => {
       const changed = landed.valuesWith((server) => (server["logLevel"] = "debug"));
       landed.release(changed, []).helm({ values: changed });
       landed.edit(OWNER, ({ spec }) => Object.assign(spec, { suspend: true }));
@@ -117,7 +117,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.deepEqual(landed.kube.writesTo(OWNER), []);
     });
 
-    it("refuses a Git checkout that has not the commit that Flux applied, by its place (F69)", async () => {
+    it("refuses, and names the checkout, if it lacks the commit that Flux applied (F69)", async () => {
       landed.edit(OWNER, (owner) =>
         Object.assign(owner["status"] as object, { lastAppliedRevision: `main@sha1:${"1".repeat(40)}` }),
       );
@@ -126,9 +126,9 @@ describe("the proof that what was landed is what runs (I39)", () => {
 
     for (const [what, conditions] of [
       ["fails", [{ type: "Ready", status: "False", reason: "BuildFailed", observedGeneration: 1 }]],
-      ["does not end", [READY, { type: "Reconciling", status: "True", reason: "Progressing" }]],
+      ["never finishes", [READY, { type: "Reconciling", status: "True", reason: "Progressing" }]],
     ] as const) {
-      it(`proves nothing by a run of Flux over Git that ${what} (I39)`, async () => {
+      it(`times out if the reconciliation that it requested from Flux ${what} (I39)`, async () => {
         landed.onRun(() =>
           landed.edit(OWNER, ({ status }) => Object.assign(status as object, { conditions })),
         );
@@ -136,12 +136,12 @@ describe("the proof that what was landed is what runs (I39)", () => {
       });
     }
 
-    it("proves nothing by a run of Flux that it asked for and that never came (I39)", async () => {
+    it("times out if Flux never starts the reconciliation that it requested (I39)", async () => {
       landed = await LandedFixture.make();
       await assert.rejects(landed.run(), /waited 1 s for Kustomization infra to apply Git once more/);
     });
 
-    it("asks Flux for nothing once the Lease is lost (F10)", async () => {
+    it("requests no reconciliation once it has lost its Lease (F10)", async () => {
       landed.fixture.context.lease.assertHeld = () => Promise.reject(new Error("the Lease is lost"));
       await assert.rejects(landed.run(), /the Lease is lost/);
       const { context } = landed.fixture;
@@ -152,7 +152,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.deepEqual(landed.kube.writesTo(OWNER), []);
     });
 
-    it("waits for a run of the Kustomization that does not end, no longer than its bound (I39)", async () => {
+    it("times out if a reconciliation of the Kustomization that was already running never finishes (I39)", async () => {
       landed.edit(OWNER, ({ status }) => {
         (status as unknown as { conditions: object[] }).conditions.push({
           type: "Reconciling",
@@ -164,11 +164,11 @@ describe("the proof that what was landed is what runs (I39)", () => {
     });
   });
 
-  describe("Helm's own record (I39)", () => {
+  describe("when it reads Helm's record of the release (I39),", () => {
     const addVariable = (server: Record<string, unknown>) =>
       Object.assign(server["extraEnvironmentVars"]!, { TOKEN: CANARY });
 
-    it("names values that Helm has not applied, and those that nobody asked for", async () => {
+    it("reports desired values that Helm has not applied, and applied values that are not desired", async () => {
       landed.helm({
         values: landed.valuesWith((server) => {
           addVariable(server);
@@ -182,7 +182,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("lets Helm hold more where the HelmRelease names other sources of values", async () => {
+    it("accepts additional values in Helm's record if the HelmRelease has valuesFrom", async () => {
       landed.edit(RELEASE, ({ spec }) =>
         Object.assign(spec, { valuesFrom: [{ kind: "Secret", name: "more" }] }),
       );
@@ -190,7 +190,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).result, "done");
     });
 
-    it("names a chart that is not the previewed one (I39)", async () => {
+    it("reports a chart version that differs from the one before step resume and in the preview (I39)", async () => {
       landed.helm({ chartVersion: "0.30.0" });
       landed.edit(RELEASE, ({ status }) =>
         Object.assign(status as object, { history: [snapshot(8, "0.30.0")] }),
@@ -201,7 +201,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("takes the digest that Flux adds to the version of a chart from an OCIRepository for no other chart", async () => {
+    it("ignores the digest that Flux appends to the version of a chart from an OCIRepository", async () => {
       const chartVersion = "0.29.2+1a2b3c4d5e6f";
       landed.helm({ chartVersion });
       landed.edit(RELEASE, ({ status }) =>
@@ -210,7 +210,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).result, "done");
     });
 
-    it("holds a range of chart versions against the chart of before alone (I39)", async () => {
+    it("compares the chart only with the version before step resume if the preview had a version range (I39)", async () => {
       Object.assign(landed.fixture.context.input, { chart: "openbao 0.x" });
       assert.equal((await landed.run()).result, "done");
       landed = (await LandedFixture.make()).onRun().helm({ chartVersion: "0.30.0" });
@@ -218,7 +218,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(/before step resume openbao 0\.29\.2/);
     });
 
-    it("names a history of Flux that tells another revision, chart or status than Helm (I39)", async () => {
+    it("reports a HelmRelease history that is missing, or has another revision, chart or status than Helm (I39)", async () => {
       landed.edit(RELEASE, ({ status }) =>
         Object.assign(status as object, {
           history: [{ ...snapshot(7, "0.29.1"), status: "failed" }],
@@ -233,7 +233,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(/status\.history\[0\] \(absent\)/);
     });
 
-    it("names a newest revision that is not deployed, and a release that Helm does not know (I39)", async () => {
+    it("reports a newest revision that is not deployed, and a release that Helm has no record of (I39)", async () => {
       landed.helm({ revision: 9, status: "failed" });
       await landed.refused(/revision 9 \(status failed\)/);
       for (const n of [8, 9])
@@ -241,14 +241,14 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(/Secrets of type helm\.sh\/release\.v1 \(none\)/);
     });
 
-    it("does not count what Helm holds of a HelmRelease that its user keeps suspended", async () => {
+    it("ignores the values in Helm's record if the user keeps the HelmRelease suspended", async () => {
       landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { suspend: true }));
       landed.helm({ values: {} });
       assert.equal((await landed.run()).result, "done");
     });
   });
 
-  describe("live objects against Helm's manifest (I39)", () => {
+  describe("when it compares the live objects with Helm's manifest (I39),", () => {
     function addVariables(): void {
       const withAnnotation = "  template:\n    metadata: { annotations: { restartedAt: never } }\n";
       landed.helm({ manifest: MANIFEST.replace("  template:\n", withAnnotation) });
@@ -269,7 +269,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       }
     }
 
-    it("names a changed field of a container, by its name, and who else wrote the object", async () => {
+    it("reports a changed field of a container, with the container's name and the field manager", async () => {
       const path = ["spec", "template", "spec", "containers"];
       landed.edit(
         STATEFUL_SET,
@@ -287,7 +287,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("names a changed variable, a missing rule and a gone object; each in one refusal", async () => {
+    it("reports a changed environment variable, a missing port rule and a deleted object in one refusal", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => {
         (containerOf(spec)["env"] as object[])[1] = { name: "EMPTY", value: CANARY };
       });
@@ -300,12 +300,12 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("accepts an added variable that every upgrade keeps, and the marks of Reloader beside it", async () => {
+    it("accepts an added environment variable that upgrades would keep, and the changes that Reloader makes", async () => {
       addVariables();
       assert.equal((await landed.run()).observed["differ"], 0);
     });
 
-    it("names that variable, and its own manager only, if the upgrade replaces the objects", async () => {
+    it("reports an added environment variable and its field manager, but not Reloader's changes, if upgrades are forced", async () => {
       addVariables();
       landed.edit(RELEASE, ({ spec }) => Object.assign(spec, { upgrade: { force: true } }));
       await landed.refused(
@@ -314,7 +314,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       );
     });
 
-    it("accepts an edit that the user has given up", async () => {
+    it("accepts a manual edit that the user has agreed to discard", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
       giveUp(landed.fixture, await findingOf(landed.fixture));
       assert.equal((await landed.run()).observed["differ"], 0);
@@ -325,7 +325,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(/StatefulSet openbao spec\.replicas \(different\)/);
     });
 
-    it("does not refuse again what step resume has reported before the point of no return", async () => {
+    it("does not refuse again for a difference that step resume reported before the point of no return", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
       const { context } = landed.fixture;
       const paused = { metadata: { annotations: { [PAUSED_ANNOTATION]: "me" } }, spec: { suspend: true } };
@@ -337,7 +337,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["differ"], 1);
     });
 
-    it("names an edit once: told, the next run takes it as it is", async () => {
+    it("reports each manual edit once, and accepts it in the next run", async () => {
       landed.edit(STATEFUL_SET, ({ spec }) => void (containerOf(spec)["image"] = "mirror/openbao:2.4.0"));
       const error = await rejection(landed.run());
       const why = error.message;
@@ -353,17 +353,17 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["differ"], 1);
     });
 
-    it("names a label and an annotation that the manifest has, and leaves others alone", async () => {
+    it("reports a label of the manifest that the live object lacks", async () => {
       landed.edit(SERVICE, ({ metadata }) => Object.assign(metadata!, { labels: { other: "x" } }));
       await landed.refused(/Service openbao metadata\.labels\["app\.kubernetes\.io\/name"\] \(gone/);
     });
 
-    it("reads the manifest as Kubernetes does: 0640 is octal", async () => {
+    it("reads a file mode such as 0640 in the manifest as an octal number, as Kubernetes does", async () => {
       landed.helm({ manifest: MANIFEST.replace("0640", "0600") });
       await landed.refused(/volumes\[config\]\.configMap\.defaultMode \(different\)/);
     });
 
-    it("quotes nothing of a manifest that is no YAML", async () => {
+    it("fails without quoting the manifest if it is not valid YAML", async () => {
       landed.helm({ manifest: `a: [${CANARY}` });
       const error = await rejection(landed.run());
       assert.match(error.message, /cannot be read as YAML/);
@@ -371,8 +371,8 @@ describe("the proof that what was landed is what runs (I39)", () => {
     });
   });
 
-  describe("pods (I39)", () => {
-    it("names a pod that was restarted since step resume, once: told, the next run takes it as it is", async () => {
+  describe("when it looks for changes since step resume (I39),", () => {
+    it("reports a restarted pod once, and accepts it in the next run", async () => {
       landed.pods(1);
       await landed.refused(/pod openbao-1 changed since step resume \(restart count rose from 0 to 1\)/);
       await landed.fixture.context.journal.append({
@@ -383,7 +383,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["pods"], "restarted, told once");
     });
 
-    it("and so for a chart that Git has brought meanwhile (I39)", async () => {
+    it("reports a new chart version from Git once, and accepts it in the next run (I39)", async () => {
       landed.helm({ chartVersion: "0.30.0" });
       const history = [{ ...snapshot(8), chartVersion: "0.30.0" }];
       landed.edit(RELEASE, (live) => Object.assign(live["status"] as object, { history }));
@@ -394,13 +394,13 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["chart"], "openbao 0.30.0");
     });
 
-    it("names it again when the run that saw it was killed before it told (I39)", async () => {
+    it("reports a restarted pod again if the earlier run was killed before it recorded its refusal (I39)", async () => {
       landed.pods(1);
       await landed.refused(/openbao-1/);
       await landed.refused(/openbao-1 .*restart count rose from 0 to 1/);
     });
 
-    it("names a pod with another uid, and one that is gone", async () => {
+    it("reports a pod that was replaced and a pod that is gone", async () => {
       landed.edit("/api/v1/namespaces/openbao/pods/openbao-2", ({ metadata }) =>
         Object.assign(metadata!, { uid: "another" }),
       );
@@ -409,10 +409,10 @@ describe("the proof that what was landed is what runs (I39)", () => {
     });
   });
 
-  describe("with delivery helm (I39)", () => {
+  describe("with delivery helm (I39),", () => {
     beforeEach(async () => (landed = await LandedFixture.make(false)));
 
-    it("holds for the landed file, Helm's record, the objects and the pods, and writes nothing but the journal", async () => {
+    it("passes if the values file, Helm's record, the objects and the pods match, and writes only to the journal", async () => {
       const { observed } = await landed.run();
       assert.deepEqual(
         [observed["values"], observed["revision"], observed["pods"], observed["ranAgain"]],
@@ -421,7 +421,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.deepEqual(landed.kube.writesBesideJournal(), []);
     });
 
-    it("names what the landed file says and Helm does not hold; what other files say is told, and stays", async () => {
+    it("refuses if Helm lacks a value of the committed file or selects standalone, but only lists other differences", async () => {
       landed.helm({
         values: landed.valuesWith((server) => {
           server["logLevel"] = "debug";
@@ -441,7 +441,7 @@ describe("the proof that what was landed is what runs (I39)", () => {
       await landed.refused(/values\.server\.standalone\.enabled \(differs from Git\)/);
     });
 
-    it("finds Helm's record by Helm's name of the release, and gives that name in a refusal", async () => {
+    it("finds Helm's record by the configured release name, and uses that name in a refusal", async () => {
       Object.assign(landed.fixture.context.input, { helmRelease: { namespace: "openbao", name: "bao" } });
       const secret = landed.kube.peek<{ metadata: { labels: Record<string, string> } }>(revisionPath(8))!;
       Object.assign(secret.metadata.labels, { name: "bao" });
@@ -455,14 +455,14 @@ describe("the proof that what was landed is what runs (I39)", () => {
       assert.equal((await landed.run()).observed["revision"], 8);
     });
 
-    it("names objects, chart and pods that are other than before", async () => {
+    it("reports a deleted object, a changed chart and a restarted pod", async () => {
       landed.helm({ chartVersion: "0.30.0" }).pods(2);
       landed.kube.drop(SERVICE);
       await landed.refused(/pod openbao-1/, /chart \(openbao 0\.30\.0/, /Service openbao \(all\) \(gone\)/);
     });
   });
 
-  it("shows at most twelve places, pods first, and how many more (I39)", async () => {
+  it("lists at most twelve differences, pods first, and says how many more there are (I39)", async () => {
     const many = Object.fromEntries(Array.from({ length: 20 }, (_, n) => [`k${n}`, n]));
     landed.helm({ values: { ...landed.values, ...many } }).pods(3);
     await landed.refused(/made permanent: pod openbao-1 .* and 9 more\./, /^((?!k19).)*$/s);

@@ -25,7 +25,7 @@ import { gitValuesOf } from "../../../../../components/checkout/gitValues";
 const NETPOL = "/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft";
 const { spec } = networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress", "Egress"]);
 
-describe("step land-git with the platform's policies (hazards F69, H4)", () => {
+describe("step land-git in a platform repository (hazards F69, H4)", () => {
   let made: LandingCheckout;
   let fixture: StepFixture;
   const said: string[] = [];
@@ -47,13 +47,13 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
 
   const run = () => fixture.run(landGit);
 
-  it("refuses a policy that somebody has changed, and makes no branch", async () => {
+  it("refuses, and creates no branch, if somebody has changed Raft's NetworkPolicy in the cluster", async () => {
     fixture.kube.put(NETPOL, { spec: { ...spec, ingress: [{}] } });
     await assert.rejects(run(), (error: unknown) => error instanceof Refused && error.hazard === "F69");
     assert.equal(made.git("branch", "--list", "openbao-raft"), "");
   });
 
-  it("lands the rest where no policy runs, and says so", async () => {
+  it("commits everything but the NetworkPolicy, and says so, if the cluster does not have that policy", async () => {
     fixture.kube.drop(NETPOL);
     const { observed } = await run();
     assert.equal((observed["commits"] as string[]).length, 3);
@@ -61,7 +61,7 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
     assert.ok(!existsSync(join(made.plan.checkout, RAFT_POLICY_FILE)));
   });
 
-  it("adds the policy that runs to the branch, and tells the reviewer that the apply takes it over", async () => {
+  it("commits the NetworkPolicy that the cluster has, and says in the pull request that it is already applied", async () => {
     fixture.kube.put(NETPOL, { spec });
     const { observed } = await run();
     assert.deepEqual(observed["commits"], [
@@ -73,7 +73,7 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
     assert.ok(text.includes(`- \`${RAFT_POLICY_FILE}\``) && text.includes(REPLICA_FLOOR_FILE));
   });
 
-  it("names the overlay that reads the same files at the top of the pull request, and records the files (F121)", async () => {
+  it("warns at the top of the pull request about another overlay that reads the changed files, and records those files (F121)", async () => {
     for (const folder of LOCAL_FOLDERS)
       cpSync(join(PLATFORM_TREE, folder), join(made.plan.checkout, folder), { recursive: true });
     made.git("add", ".");
@@ -97,8 +97,8 @@ describe("step land-git with the platform's policies (hazards F69, H4)", () => {
   });
 });
 
-describe("step land-git of a source with large entries (hazard I13)", () => {
-  it("writes the limit that runs, although this release would choose a larger one: a landing must not take it away", async () => {
+describe("step land-git for a store with large entries (hazard I13)", () => {
+  it("commits the max_entry_size that the server runs with, even if this release would choose a larger one", async () => {
     const made = await LandingCheckout.make();
     const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
     const { values } = await land({ ...made.plan, raft: { maxEntrySize: 2_097_152 } });
@@ -113,12 +113,12 @@ describe("step land-git of a source with large entries (hazard I13)", () => {
   });
 });
 
-describe("step land-git of a config with variables from elsewhere (hazard F69)", () => {
+describe("step land-git, if the server config uses Flux variables that are not defined in the checkout (hazard F69),", () => {
   const FLUX = "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/infra";
   const SOURCE = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/git";
   const MORE = "/api/v1/namespaces/flux-system/configmaps/more";
 
-  it("takes them from the cluster, one of a Secret as it runs, and writes no value of theirs", async () => {
+  it("takes their values from the cluster for its comparison, and commits none of those values", async () => {
     const made = await LandingCheckout.make();
     const { checkout, branch, helmRelease, variables, replicasVariable } = made.plan;
     const text = made.read(helmRelease);
@@ -170,10 +170,13 @@ describe("step land-git of a config with variables from elsewhere (hazard F69)",
   });
 });
 
-describe("step land-git of a release that leaves the server's config to the chart (hazard F69)", () => {
+describe("step land-git, if the HelmRelease in Git has no server config (hazard F69),", () => {
   const ours = 'storage "raft" {\n  path = "/openbao/data"\n}\n';
 
-  /** The file says no config; the cluster runs by the one that the cutover made of the chart's default. */
+  /**
+   * The file in Git has no server config. The cluster runs the one that the cutover derived from the chart's
+   * default.
+   */
   async function landed(
     config: string,
     then: (made: LandingCheckout, run: () => Promise<unknown>) => Promise<void>,
@@ -200,14 +203,14 @@ describe("step land-git of a release that leaves the server's config to the char
     await then(made, () => fixture.run(landGit));
   }
 
-  it("writes the config that runs", () =>
+  it("commits the server config that the cluster runs", () =>
     landed(ours, async (made, run) => {
       await run();
       const text = made.git("show", `${made.plan.branch}:${made.plan.helmRelease}`);
       assert.match(text, /raft:\n(?: +.*\n)*? +config: \|\n +storage "raft" \{\n/);
     }));
 
-  it("writes values into a HelmRelease that has none, and takes nothing of valuesFrom away", () =>
+  it("adds values to a HelmRelease that has only valuesFrom, and keeps valuesFrom", () =>
     landed(
       ours,
       async (made, run) => {
@@ -222,7 +225,7 @@ describe("step land-git of a release that leaves the server's config to the char
       true,
     ));
 
-  it("refuses to write a credential, which valuesFrom may have kept out of Git", () =>
+  it("refuses to commit a server config that contains a credential, and does not print the credential", () =>
     landed(`seal "transit" {\n  token = "hvs.secret"\n}\n${ours}`, async (_, run) => {
       const error = await rejection(run());
       assert.match(error.message, /the running config contains a credential/);
@@ -230,7 +233,7 @@ describe("step land-git of a release that leaves the server's config to the char
     }));
 });
 
-describe("step land-git refuses before it writes", () => {
-  it("land-git: the move is not verified (hazard F69)", () =>
+describe("step land-git refuses before it writes anything", () => {
+  it("if stage verify has not finished (hazard F69)", () =>
     refusesToAct(landGit, new StepFixture("land-git").onRaft(), "F72"));
 });

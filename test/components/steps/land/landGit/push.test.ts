@@ -8,7 +8,7 @@ import { landGit } from "../../../../../components/steps/land/landGit";
 import { LandingCheckout, putHook } from "../../../../support/fixtures/landingCheckout";
 import { StepFixture } from "../../../../support/fixtures/stepContext";
 
-describe("step land-git and the remote (hazard F69)", () => {
+describe("step land-git with a remote repository (hazard F69)", () => {
   let made: LandingCheckout;
   let fixture: StepFixture;
   let values: Record<string, unknown>;
@@ -41,7 +41,7 @@ describe("step land-git and the remote (hazard F69)", () => {
       return true;
     });
 
-  it("gets the branch when the config asks for it, and not before", async () => {
+  it("pushes the branch only if git.push is set", async () => {
     asks(false);
     assert.equal((await run()).observed["pushed"], false);
     assert.equal(there(), "");
@@ -51,7 +51,7 @@ describe("step land-git and the remote (hazard F69)", () => {
     assert.equal(there(), `${String(observed["head"])} commit\trefs/heads/openbao-raft\n`);
   });
 
-  it("gets nothing of a branch that says other than what runs: by path, and without the values", async () => {
+  it("pushes nothing, and names the differing paths but not their values, if the branch differs from the live release", async () => {
     const server = values["server"] as Record<string, object>;
     const live = { ...server, ha: { ...server["ha"], replicas: 5 } };
     fixture.release({ ...values, server: live });
@@ -59,7 +59,7 @@ describe("step land-git and the remote (hazard F69)", () => {
     assert.equal(there(), "");
   });
 
-  it("may reject the push: the step holds with its words, and the next run lands", async () => {
+  it("fails with the remote's message if the push is rejected, and pushes in the next run", async () => {
     const hook = putHook(origin(), "pre-receive", "echo branch is protected >&2\nexit 1");
     await refused(/branch is protected/);
     assert.equal(await fixture.context.journal.done("land-git"), undefined);
@@ -69,7 +69,7 @@ describe("step land-git and the remote (hazard F69)", () => {
     assert.match(there(), new RegExp(`^${String(observed["head"])} `));
   });
 
-  it("gets nothing once the Lease is lost (F10)", async () => {
+  it("pushes nothing once it has lost its Lease (F10)", async () => {
     let looks = 0;
     const assertHeld = () =>
       ++looks === 1 ? Promise.resolve() : Promise.reject(new Error("lost the Lease"));

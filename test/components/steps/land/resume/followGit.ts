@@ -10,9 +10,10 @@ interface Release {
 }
 
 /**
- * source-controller and kustomize-controller, as far as step resume looks at them: the first looks at its remote when it
- * is asked to, the second writes what Git says into the HelmRelease when it is resumed.
- * @param git the newest commit, and what it makes of the server's values
+ * Simulates Flux for step resume. source-controller fetches the newest commit when a reconciliation is
+ * requested, and kustomize-controller writes the values from Git into the HelmRelease when its Kustomization
+ * is resumed.
+ * @param git returns the newest commit, and the server values that it sets
  */
 export function followGit(
   kube: FakeKube,

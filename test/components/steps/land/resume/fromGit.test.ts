@@ -51,17 +51,17 @@ const FLUX = "kustomize.toolkit.fluxcd.io";
 const LABELS = { [`${FLUX}/name`]: "infra", [`${FLUX}/namespace`]: "flux-system" };
 const OLD = { openbao_replicas: "1" };
 
-describe("resuming Flux, which follows Git (hazard F69)", () => {
-  /** Landed and pushed once, and copied for each test: each process that git starts costs. */
+describe("step resume, with the values deployed from Git (hazard F69),", () => {
+  /** A checkout that is landed and pushed once, and copied for each test, because Git processes are slow. */
   let template: string;
   let dir: string;
   let bare: string;
   let checkout: string;
   let values: Record<string, unknown>;
   let fixture: StepFixture;
-  /** What the stand-in for kustomize-controller writes into the HelmRelease when it runs. */
+  /** What the simulated kustomize-controller writes into the HelmRelease when it runs. */
   let applies: object;
-  /** By pause and resume. */
+  /** The permissions that the steps pause and resume have used. */
   const used = new Set<string>();
 
   before(async () => {
@@ -92,7 +92,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     return runPhases(resume, { ...fixture.context, input, kube: recordingPermissions(fixture.kube, used) });
   };
 
-  it("waits with Helm, too: the next upgrade takes the values of the remote's main branch", async () => {
+  it("also waits for the merge with delivery helm, unless the checkout has no remote", async () => {
     const git = (...words: string[]) => execFileSync("git", ["-C", checkout, ...words], { stdio: "ignore" });
     const mainAsks = (server: object) => {
       writeFileSync(join(checkout, "values.yaml"), stringify({ server }));
@@ -115,7 +115,9 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal(await whyNotYet(), undefined, "nobody else reads a checkout without a remote");
   });
 
-  /** Paused, moved by hand, landed; Flux still follows the old commit, and looks at its remote when asked. */
+  /**
+   * Returns a cluster after the steps pause and land-git. Flux has the old commit until it is asked to fetch.
+   */
   async function movedFixture(): Promise<StepFixture> {
     const made = new StepFixture("pause");
     Object.assign(made.context.input, { git: { ...GIT, checkout } });
@@ -148,7 +150,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     await refuses(run(), "F69", words);
   }
 
-  it("waits while the change set is not merged, and nothing is resumed", async () => {
+  it("waits, and resumes nothing, while the branch is not merged", async () => {
     assert.equal(await serverModeOnMain(bare), "standalone");
     await awaitsMerge(
       run(),
@@ -161,7 +163,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     await refused(/gitrepositories\/flux-system: .*this source, which does not exist/);
   });
 
-  it("asks for the push and the merge if the source names no commit, whether or not it has a new artifact", async () => {
+  it("asks for the push and the merge until Flux applies the values for Raft, if the source is a Bucket without commit ids", async () => {
     const bucket = SOURCE.replace("gitrepositories", "buckets");
     const offer = (revision: string) =>
       fixture.kube.put(bucket, { spec: { suspend: true }, status: { artifact: { revision } } });
@@ -182,7 +184,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal((await run()).result, "done");
   });
 
-  it("goes on after a squash merge that Flux had not seen yet: Flux is asked to look, the commit is fetched", async () => {
+  it("asks Flux to fetch, and succeeds, after a squash merge that Flux had not seen yet", async () => {
     await refused(/still differ from those in the cluster/);
     const commit = await squashMerge(bare, GIT.branch);
     assert.equal(await serverModeOnMain(bare), "raft with 3 replicas");
@@ -195,7 +197,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     );
   });
 
-  it("gets and patches the Kustomization and its source, as the gate asks beforehand, and does no more to them (F59)", async () => {
+  it("uses exactly the permissions on the Kustomization and its source that the gate checks beforehand (F59)", async () => {
     await squashMerge(bare, GIT.branch);
     used.clear();
     fixture = await movedFixture();
@@ -204,13 +206,13 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     const asked = [...OWNER_PERMISSIONS, ...sourcePermissions("gitrepositories")].map(permissionName);
     assert.deepEqual(
       flux(used).filter((one) => !one.includes("helmreleases")),
-      // Those are for the watch of the pause, while a step acts.
+      // list and watch are only needed to monitor the pause while a step acts.
       flux(asked).filter((one) => !/^(list|watch) /.test(one)),
     );
     assert.ok(asked.includes("get configmaps") && fixture.kube.reads.includes(VARIABLES));
   });
 
-  it("un-pauses the Kustomization first, the HelmRelease after it has applied, and lets its parent in last (I38)", async () => {
+  it("resumes the Kustomization first, then the HelmRelease, and lets the parent reconcile the Kustomization last (I38)", async () => {
     await squashMerge(bare, GIT.branch);
     fixture.kube.writes.length = 0;
     await run();
@@ -226,7 +228,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal(peek(OWNER).metadata.annotations?.[RECONCILE], undefined);
   });
 
-  it("lets the parent in earlier where the Kustomization itself says the old count: only the parent can change it", async () => {
+  it("lets the parent reconcile the Kustomization early if the Kustomization itself has the old replica count (which only the parent can change)", async () => {
     await squashMerge(bare, GIT.branch);
     await fixture.kube.mergePatch(OWNER, { spec: { postBuild: { substitute: { openbao_replicas: "1" } } } });
     fixture.kube.onWrite(({ path }) => {
@@ -239,7 +241,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal((await run()).result, "done");
   });
 
-  it("journals pods and chart before the un-pause and not after it, for the proof that nothing was restarted (I39)", async () => {
+  it("records the pods and the chart before it resumes Flux, and not in a later run, so that restarts can be detected (I39)", async () => {
     const pod = POD;
     fixture.kube.put(pod, { metadata: { name: "openbao-0", uid: "uid-0", labels: SERVER_LABELS } });
     fixture.kube.put(revisionPath(7), releaseSecret({ revision: 7 }));
@@ -251,7 +253,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
         .map(({ observed }) => observed);
     const before = { pods: { "openbao-0": "uid-0/0" }, revision: 7, chart: "openbao 0.29.2" };
     assert.deepEqual(await acts(), [before]);
-    // A kill after the un-pause: what runs now may have been restarted by it.
+    // Simulates a run that was killed after Flux was resumed. Flux may already have restarted the pods.
     fixture.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     await fixture.done("land-git");
     await run();
@@ -259,34 +261,34 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
   });
 
   for (const [what, labels, data, says] of [
-    ["still ask for one replica: Raft with one of three loses its quorum", {}, OLD, /waited 1 s.*"1"$/],
+    ["still ask for one replica, which would cost Raft its quorum", {}, OLD, /waited 1 s.*"1"$/],
     [
-      "lack it, which another Kustomization brings",
+      "lack the replica count, which another Kustomization must apply",
       {},
       { other: "x" },
       /waited 1 s.*the variable is not set yet$/,
     ],
     [
-      "come by the one that waits for them",
+      "have the old replica count and are applied by the suspended Kustomization itself",
       LABELS,
       OLD,
       /Set the new number now:\n {2}kubectl --context eu -n flux-system patch.*"3"/,
     ],
   ] as const)
-    it(`is refused while the cluster's variables ${what}`, async () => {
+    it(`leaves Flux suspended and fails while the cluster's variables ${what}`, async () => {
       await squashMerge(bare, GIT.branch);
       fixture.kube.put(VARIABLES, { metadata: { name: "variables-cluster", labels }, data });
       await assert.rejects(run(), prints(says));
       assert.equal(peek(OWNER).spec.suspend, true);
     });
 
-  it("is refused when the live values were taken back", async () => {
+  it("refuses if the live HelmRelease no longer has the values for Raft", async () => {
     await squashMerge(bare, GIT.branch);
     await fixture.kube.mergePatch(RELEASE, { spec: { values: { server: { ha: { enabled: false } } } } });
     await refused(/no longer has the values for Raft with 3 replicas/);
   });
 
-  it("pauses all again, with the values as they were, when an overlay takes them back", async () => {
+  it("suspends everything again and restores the values for Raft if an overlay in Git reverts them", async () => {
     await squashMerge(bare, GIT.branch);
     applies = { standalone: { enabled: true } };
     await refused(/Git would undo the migration: server\.standalone\.enabled.*suspended again/);
@@ -300,7 +302,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.equal((await run()).result, "done");
   });
 
-  it("puts the standalone config back when it pauses again, because a rollback needs it", async () => {
+  it("restores the standalone server config when it suspends Flux again, because a rollback needs that config", async () => {
     const config = 'storage "file" {}';
     fixture.kube.patch(RELEASE, { spec: { values: { server: { standalone: { config } } } } });
     await squashMerge(bare, GIT.branch);
@@ -309,7 +311,7 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
     assert.deepEqual(peek(RELEASE).spec.values["server"]!["standalone"], { enabled: false, config });
   });
 
-  it("has not landed where all was paused again: it can be taken back, and the pause is still watched (F53, F67)", async () => {
+  it("does not count the migration as landed after it had to suspend Flux again, and still notices if somebody ends the pause (F53, F67)", async () => {
     await squashMerge(bare, GIT.branch);
     const landedAt = async () => rollbackState(await fixture.context.journal.entries()).landedAt;
     applies = { standalone: { enabled: true } };
@@ -325,10 +327,10 @@ describe("resuming Flux, which follows Git (hazard F69)", () => {
   });
 
   for (const [what, marked] of [
-    ["as the journal says", true],
-    ["without our mark", false],
+    ["with the program's annotation", true],
+    ["without the program's annotation", false],
   ] as const)
-    it(`waits for the merge of a Kustomization that the user had suspended before, too, ${what}, and leaves it so (I38, F69)`, async () => {
+    it(`waits for the merge, and leaves a Kustomization suspended that the user had suspended before the pause (${what}) (I38, F69)`, async () => {
       const before = { [OWNER]: { suspend: true } };
       await fixture.context.journal.append({ step: "pause", beat: "act", observed: { before } });
       if (!marked) fixture.kube.put(OWNER, { ...peek(OWNER), metadata: { name: "infra", generation: 2 } });

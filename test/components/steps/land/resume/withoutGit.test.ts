@@ -34,13 +34,13 @@ interface Seen {
   readonly spec: { readonly suspend?: boolean; readonly values: { readonly server: object } };
 }
 
-describe("stage land without a checkout", () => {
+describe("stage land without a Git checkout", () => {
   let fixture: StepFixture;
   let told: string[];
-  /** What Flux's source gives, and what it makes of the server's values. */
+  /** The newest commit of Flux's source, and the server values that it sets. */
   let git: { commit: string; applies: object };
 
-  /** Paused, moved and verified. @param owned whether a Kustomization applies the HelmRelease */
+  /** Prepares a cluster after stage verify. @param owned whether a Kustomization applies the HelmRelease */
   async function moved(server: object = raft(), owned = true): Promise<void> {
     fixture = new StepFixture("pause");
     told = [];
@@ -78,7 +78,7 @@ describe("stage land without a checkout", () => {
   });
   const peek = (path: string) => fixture.kube.peek<Seen>(path)!;
 
-  it("shows the values of the move and no others, ready to be pasted", async () => {
+  it("prints the Helm values that the migration changed, and no others, as YAML that can be pasted", async () => {
     await moved();
     await runPhases(landGit, context("land-git"));
     const [, yaml = ""] = /:\n( {2}[^]*)/.exec(told.join("\n")) ?? [];
@@ -86,7 +86,7 @@ describe("stage land without a checkout", () => {
     assert.match(yaml, /config: \|\n/);
   });
 
-  it("warns once about other servers, whether it prints the values or writes them to a file", async () => {
+  it("warns once that the values are only for migrated servers, whether it prints them or writes them to a file", async () => {
     await moved();
     for (const input of [{}, { valuesFile: join(tempFolder("kept-values"), "values.yaml") }]) {
       await runPhases(landGit, context("land-git", input));
@@ -94,7 +94,7 @@ describe("stage land without a checkout", () => {
     }
   });
 
-  it("shows no config with a credential, which only the file gets that was asked for", async () => {
+  it("does not print a server config that contains a credential, and writes it only to the private file that valuesFile names", async () => {
     const dir = tempFolder("kept-values");
     const valuesFile = join(dir, "values.yaml");
     const config = `${CONFIG}seal "transit" {\n  token = "${SECRET}"\n}\n`;
@@ -107,7 +107,7 @@ describe("stage land without a checkout", () => {
     assert.equal(statSync(valuesFile).mode & 0o777, 0o600);
   });
 
-  it("resumes at once where no Kustomization applies the HelmRelease", async () => {
+  it("resumes the HelmRelease at once if no Kustomization applies it", async () => {
     await moved(raft(), false);
     await fixture.done("land-git");
     assert.equal((await runPhases(resume, context("resume"))).result, "done");
@@ -135,7 +135,7 @@ describe("stage land without a checkout", () => {
       assert.equal((await runPhases(resume, context("resume"))).result, "done");
     });
 
-  it("finishes on a degraded cluster if a killed run has passed the point of no return", async () => {
+  it("finishes even on a degraded cluster if an interrupted run has passed the point of no return", async () => {
     await moved(raft(), false);
     await fixture.done("land-git");
     await fixture.wrote("resume", "act", {});
@@ -143,7 +143,7 @@ describe("stage land without a checkout", () => {
     assert.equal((await runPhases(resume, context("resume"))).result, "done");
   });
 
-  it("refuses an object that differs from Helm's manifest before it resumes anything (I39)", async () => {
+  it("refuses before it resumes anything if a live object differs from Helm's manifest (I39)", async () => {
     await moved(raft(), false);
     await fixture.done("land-git");
     const manifest =
@@ -154,7 +154,7 @@ describe("stage land without a checkout", () => {
     assert.equal(rollbackState(await fixture.context.journal.entries()).landedAt, undefined);
   });
 
-  it("lets Flux apply nothing while its source has no newer commit, and shows the values again (F69)", async () => {
+  it("leaves Flux suspended, and prints the values again, while Flux's source has no newer commit (F69)", async () => {
     await moved();
     await fixture.done("land-git");
     await awaitsMerge(runPhases(resume, context("resume")), /has nothing newer than main@sha1:0{40}/);
@@ -162,7 +162,7 @@ describe("stage land without a checkout", () => {
     assert.match(told.join("\n"), /spec\.values/);
   });
 
-  it("puts the values back where a newer commit still has the old ones, and pauses again (F69, I1)", async () => {
+  it("restores the values for Raft and suspends Flux again if a newer commit still has the old values (F69, I1)", async () => {
     await moved();
     await fixture.done("land-git");
     git.commit = NEW;
@@ -172,7 +172,7 @@ describe("stage land without a checkout", () => {
     assert.match(told.join("\n"), /keep these values/);
   });
 
-  it("goes on once Git has them", async () => {
+  it("resumes the Kustomization and the HelmRelease once Git has the values for Raft", async () => {
     await moved();
     await fixture.done("land-git");
     git = { commit: NEW, applies: raft() };
@@ -180,7 +180,7 @@ describe("stage land without a checkout", () => {
     assert.deepEqual([peek(OWNER).spec.suspend, peek(RELEASE).spec.suspend], [undefined, undefined]);
   });
 
-  it("does not take old values that a killed run let Flux write for those to go on with (F5, I1)", async () => {
+  it("refuses, and keeps the HelmRelease suspended, if an interrupted run let Flux write the old values into it (F5, I1)", async () => {
     await moved();
     await fixture.done("land-git");
     const now = fixture.kube.peek<Seen & Record<string, unknown>>(RELEASE)!;
@@ -193,7 +193,7 @@ describe("stage land without a checkout", () => {
     assert.equal(peek(RELEASE).spec.suspend, true);
   });
 
-  it("proves at the end that Raft is still asked for", async () => {
+  it("reports drift at the end if the HelmRelease no longer selects Raft", async () => {
     await moved();
     const look = async () =>
       compareLandedValues(context("zero-drift"), await readRelease(fixture.kube, fixture.context.input));
@@ -203,7 +203,7 @@ describe("stage land without a checkout", () => {
   });
 });
 
-describe("step resume refuses before it writes", () => {
-  it("resume: the change is not in Git, so Flux would take the old values back (hazard F69)", () =>
+describe("step resume refuses before it writes anything", () => {
+  it("if step land-git has not run, because Flux would restore the old values (hazard F69)", () =>
     refusesToAct(resume, pausedOnRaft("resume"), "F69"));
 });
