@@ -6,7 +6,7 @@ import { peer } from "../../../support/fakes/fakeOpenBao";
 const BUDGETS = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets";
 const LABELS = { "app.kubernetes.io/name": "openbao", component: "server" };
 
-/** Three voters, and the budgets that select their pods. */
+/** Returns a cluster with three voters and these PodDisruptionBudgets. */
 function threeVoters(...budgets: readonly (readonly [name: string, spec: object])[]): StepFixture {
   const fixture = new StepFixture("apply-replicas").onRaft();
   fixture.kube.put(STATEFUL_SET, {
@@ -23,14 +23,14 @@ function threeVoters(...budgets: readonly (readonly [name: string, spec: object]
 const mine = (more: object = {}) => ({ selector: { matchLabels: { component: "server" } }, ...more });
 const others = { selector: { matchLabels: { component: "webhook" } } };
 
-describe("step apply-replicas asks for one disruption budget on the server's pods (hazards I37, I36)", () => {
-  it("is done with the chart's", async () => {
+describe("step apply-replicas, when it verifies the PodDisruptionBudgets of the server's pods (hazards I37, I36),", () => {
+  it("passes if only the chart's budget selects them", async () => {
     const { context } = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["injector", others]);
     const observed = await applyReplicas.verify(context);
     assert.equal(observed["podDisruptionBudget"], "openbao: maxUnavailable 1");
   });
 
-  it("is not done with two, whose pods nothing could evict, and names both", async () => {
+  it("fails, and names both, if two budgets select them, because no pod could be evicted", async () => {
     const { context } = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["own", mine()]);
     await assert.rejects(
       applyReplicas.verify(context),
@@ -38,13 +38,13 @@ describe("step apply-replicas asks for one disruption budget on the server's pod
     );
   });
 
-  it("is not done with a second whose empty selector takes in every pod", async () => {
+  it("fails if a second budget has an empty selector, which matches every pod", async () => {
     const every = { selector: {}, minAvailable: 1 };
     const fixture = threeVoters(["openbao", mine({ maxUnavailable: 1 })], ["every", every]);
     await assert.rejects(applyReplicas.verify(fixture.context), /\(openbao, every\), expected one \[I37\]/);
   });
 
-  it("is not done with none: a drain could take two voters", async () =>
+  it("fails if no budget selects them, because a drain could evict two voters", async () =>
     assert.rejects(applyReplicas.verify(threeVoters(["injector", others]).context), /0 Pod.*\[I37\]/));
 
   for (const [spec, found] of [
@@ -55,7 +55,7 @@ describe("step apply-replicas asks for one disruption budget on the server's pod
     [{ minAvailable: "20%" }, "allows 2 servers to be unavailable at once"],
     [{}, "does not specify how many servers may be unavailable"],
   ] as const)
-    it(`is not done with one that ${found}: ${JSON.stringify(spec)} (F43, F58)`, async () => {
+    it(`fails if the budget ${found}: ${JSON.stringify(spec)} (F43, F58)`, async () => {
       const { context } = threeVoters(["openbao", mine(spec)]);
       await assert.rejects(applyReplicas.verify(context), (error: Error) =>
         error.message.includes(`"openbao" ${found}, expected 1 to 1 [I36]`),
@@ -63,8 +63,8 @@ describe("step apply-replicas asks for one disruption budget on the server's pod
     });
 });
 
-describe("a move that ends with one node", () => {
-  it("applies no other count and asks for no disruption budget", async () => {
+describe("step apply-replicas in a migration to a single node", () => {
+  it("leaves the HelmRelease unchanged, and requires no PodDisruptionBudget", async () => {
     const one = oneNode("apply-replicas");
     one.kube.writes.length = 0;
     const { observed } = await one.run({ ...applyReplicas, needsPause: false });

@@ -26,8 +26,8 @@ async function restored(fixture: StepFixture) {
   return (await releaseOf(fixture)).values;
 }
 
-describe("step service-values", () => {
-  it("has Flux apply the values once, and stage land prints them", async () => {
+describe("step service-values, which turns off publishNotReadyAddresses,", () => {
+  it("lets Flux apply the values once, and stage land later prints them", async () => {
     const fixture = underFlux();
     await fixture.run(applyServiceValues);
     const { values, suspended } = await releaseOf(fixture);
@@ -37,7 +37,7 @@ describe("step service-values", () => {
     assert.equal(fixture.said.join().match(/publishNotReadyAddresses: false/g)?.length, 2);
   });
 
-  it("acts without any value, so that the stage counts as rehearsed, but not after that stage", async () => {
+  it("runs even with no value to add, so that the stage counts as rehearsed, but is skipped once step apply-replicas is done", async () => {
     const fixture = new StepFixture(STEP).release(raftValues(1), true);
     assert.equal((await fixture.run(applyServiceValues)).result, "done");
     assert.deepEqual(fixture.kube.writesTo(RELEASE), []);
@@ -51,19 +51,19 @@ describe("step service-values", () => {
     assert.deepEqual(await added(fixture), SERVICE_VALUES);
   });
 
-  it("changes and records nothing while the leader is not ready, because it would lose its clients", async () => {
+  it("changes and records nothing while the leader is not ready, because the Service would stop routing to it", async () => {
     const fixture = underFlux().pod("openbao-0");
     await assert.rejects(fixture.run(applyServiceValues), /openbao-0 is not ready/);
     assert.deepEqual([fixture.kube.writesTo(RELEASE), await added(fixture)], [[], []]);
   });
 
-  it("does not apply the chart while followers run that its values would stop", async () => {
+  it("only records the values, and does not apply the chart, if that would scale down running followers", async () => {
     const fixture = underFlux().statefulSet(3);
     await fixture.run(applyServiceValues);
     assert.deepEqual([fixture.kube.writesTo(RELEASE), await added(fixture)], [[], SERVICE_VALUES]);
   });
 
-  it("says so if something overrides the value", async () => {
+  it("warns if the Service still has publishNotReadyAddresses: true afterwards", async () => {
     const fixture = underFlux();
     fixture.kube.put("/api/v1/namespaces/openbao/services/openbao", {
       spec: { publishNotReadyAddresses: true },
@@ -72,7 +72,7 @@ describe("step service-values", () => {
     assert.match(fixture.said.join(), /Service openbao still has publishNotReadyAddresses: true/);
   });
 
-  it("has Argo CD sync the main Service with the values", async () => {
+  it("has Argo CD sync the main Service with the values, which a rollback removes again", async () => {
     const fixture = withServiceValues(await new ArgocdFixture(STEP).withAllNodes());
     await fixture.run(applyServiceValues);
     const syncs = JSON.stringify(fixture.argo.syncs);
@@ -81,7 +81,7 @@ describe("step service-values", () => {
     assert.doesNotMatch(JSON.stringify(await restored(fixture)), /publishNotReadyAddresses/);
   });
 
-  it("costs the user of another tool no additional merge", async () => {
+  it("leaves its values to step ask-replicas if another tool applies the chart, so that the user needs no extra merge", async () => {
     const fixture = withServiceValues((await new ExternalFixture(STEP).paused()).applied());
     await fixture.provenKey();
     await fixture.run(applyServiceValues);
@@ -90,7 +90,7 @@ describe("step service-values", () => {
     assert.match(fixture.said.join(), /replicas: 3\s+service:\s+publishNotReadyAddresses: false/);
   });
 
-  it("shows that user the values itself if the followers already run", async () => {
+  it("prints its values itself if another tool applies the chart and the followers already run", async () => {
     const fixture = withServiceValues((await new ExternalFixture(STEP).paused()).applied(3));
     await fixture.run(applyServiceValues);
     assert.match(fixture.said.join(), /replicas: 3\s+service:\s+publishNotReadyAddresses: false/);
@@ -107,7 +107,7 @@ describe("a rollback after step service-values was killed", () => {
     assert.deepEqual(await restored(fixture), { server: { service: { port: 443 } }, ui: OFF });
   });
 
-  it("removes it from a plain Helm release", async () => {
+  it("removes the added value from a plain Helm release", async () => {
     const fixture = await (await new HelmFixture(STEP).carried()).wrote(STEP, "act", { added: [MAIN] });
     fixture.has({ revision: 4, values: { server: { ...STANDALONE.server, service: OFF } } });
     assert.deepEqual(await restored(fixture), STANDALONE);

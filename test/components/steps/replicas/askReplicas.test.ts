@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { askReplicas } from "../../../../components/steps/replicas/askReplicas";
 import { ExternalFixture } from "../../../support/fixtures/externalFixture";
 
-describe("delivery by another tool", () => {
-  it("asks for all nodes before the first follower comes, so that no tool takes one away (H5)", async () => {
+describe("step ask-replicas, where another tool applies the chart,", () => {
+  it("marks both followers as non-voters, and waits until that tool has applied three replicas (H5)", async () => {
     const fixture = (await new ExternalFixture("ask-replicas").paused()).applied();
     fixture.onRaft();
     await fixture.provenKey();

@@ -37,16 +37,16 @@ const check = (fixture: StepFixture, podTimeoutSeconds = 20) =>
   checkSealedFollower(fixture.with({ podTimeoutSeconds }), POD);
 
 describe("the check that a sealed follower gets no traffic", () => {
-  it("passes when its probe has rejected it, and only the headless Service lists it", async () =>
+  it("passes if the follower's readiness probe has failed and only the headless Service lists it", async () =>
     assert.equal(await check(sealedFollower(["openbao-internal"])), "no-traffic"));
 
-  it("names a Service that routes to it", async () => {
+  it("names a Service that routes to the sealed follower", async () => {
     const fixture = sealedFollower(["openbao-ui"]);
     assert.equal(await check(fixture), "gets-traffic");
     assert.match(fixture.said.join(), /from Service openbao-ui,/);
   });
 
-  it("does not pass because this program has pointed the Service at the leader", async () => {
+  it("still reports traffic if a Service avoids the follower only because this program has temporarily pointed it at the leader", async () => {
     const fixture = sealedFollower([]);
     fixture.kube.patch(`${NS}/services/openbao`, {
       metadata: { annotations: { "openbao-raft-migration/leader-only": "true" } },
@@ -55,10 +55,10 @@ describe("the check that a sealed follower gets no traffic", () => {
     assert.equal(await check(fixture), "gets-traffic");
   });
 
-  it("claims nothing before the probe has run against the sealed server", async () =>
+  it("gives no verdict before the readiness probe has run against the sealed server", async () =>
     assert.equal(await check(sealedFollower([], false), 1), "not-seen"));
 
-  it("claims nothing about a follower that has unsealed itself", async () => {
+  it("gives no verdict about a follower that has unsealed itself", async () => {
     const fixture = sealedFollower(["openbao"]);
     fixture.servers[POD] = fakeServer("raft", "token");
     assert.equal(await check(fixture), "not-seen");

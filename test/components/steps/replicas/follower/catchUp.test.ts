@@ -13,7 +13,7 @@ function withLongLog(): FollowerFixture {
   return raft;
 }
 
-/** The state that a run leaves which restarted openbao-1 too early and was then interrupted. */
+/** Returns the state after a run that restarted openbao-1 too early and was then interrupted. */
 function withStuckFollower(): FollowerFixture {
   const raft = withLongLog();
   raft.leader.held!.add("openbao-1");
@@ -44,7 +44,7 @@ describe("a follower that is unsealed before it has the leader's data (F42)", ()
     assert.match(raft.said.join("\n"), /restarted before it had received all data.*joins again/);
   });
 
-  it("gets its true cause and a remedy that works where the user's tool sets the number of pods", async () => {
+  it("is reported as restarted too early, with commands that replace its volume, if the user's tool sets the number of pods", async () => {
     const raft = withStuckFollower();
     await raft.fixture.done("resume");
     const error = await rejection(raft.run("follower-1"));

@@ -12,7 +12,10 @@ import { simulateTime } from "../../../../support/simulatedTime";
 const LOG = "/api/v1/namespaces/openbao/pods/openbao-1/log";
 const START = "2026-01-01T00:00:00.000Z [INFO]  core: vault is unsealed\n";
 
-/** A follower that joins: its own hook opens it after `opensAfter` looks; keys are counted. */
+/**
+ * Simulates a joining follower that its hook unseals after `opensAfter` status requests, and counts the keys
+ * it gets.
+ */
 function joining(opensAfter: number, reply: () => Promise<OpenBaoReply> = ok) {
   let looks = 0;
   let keys = 0;
@@ -32,38 +35,38 @@ function ok(): Promise<OpenBaoReply> {
   return Promise.resolve({ status: 200, body: {} });
 }
 
-describe("a follower that joins is given one key (hazards I3, F70): with two it would lead and hand nothing over", () => {
+describe("to keep it from being unsealed twice (hazards I3, F70), a joining follower", () => {
   simulateTime();
 
-  it("is not given one that its hook has given already, and that works off", async () => {
+  it("is recognised as unsealed by its own hook, and gets no key from the program", async () => {
     const { ctx, keys } = joining(2);
     assert.equal(await isUnsealedByHook(ctx, "openbao-1", 5), true);
     assert.equal(keys(), 0);
   });
 
-  it("is told apart from one that nobody opens", async () => {
+  it("is not reported as unsealed by its hook if it stays sealed", async () => {
     assert.equal(await isUnsealedByHook(joining(1_000_000).ctx, "openbao-1", 0), false);
   });
 
   const replies: Record<string, () => Promise<OpenBaoReply>> = {
-    "takes it and is sealed still": ok,
-    "loses the reply, which says nothing": () => Promise.reject(new OpenBaoUnreachable("cut")),
-    "meets the hook's key in the middle": () => Promise.resolve({ status: 500, body: {} }),
+    "it accepted the first key but is still sealed": ok,
+    "the reply to the first key was lost": () => Promise.reject(new OpenBaoUnreachable("cut")),
+    "the first key collided with its hook's key (HTTP 500)": () => Promise.resolve({ status: 500, body: {} }),
   };
   for (const [title, reply] of Object.entries(replies))
-    it(`is given no second one while it ${title}`, async () => {
+    it(`gets no second key if ${title}`, async () => {
       const { ctx, keys } = joining(2, reply);
       await unsealPod(ctx, "openbao-1", { againAfter: 30 });
       assert.equal(keys(), 1);
     });
 
-  it("is given it again after the bound", async () => {
+  it("gets the key again if it is still sealed after the waiting time", async () => {
     const { ctx, keys } = joining(2);
     await unsealPod(ctx, "openbao-1", { againAfter: 0.3 });
     assert.ok(keys() > 1, `${keys()} key(s)`);
   });
 
-  it("shows a second start in its log, and one start is none", async () => {
+  it('counts as unsealed twice if its log has two "vault is unsealed" lines, but not with one', async () => {
     const fixture = new StepFixture("follower-1");
     fixture.kube.answer("text", LOG, () => START);
     assert.equal(await wasUnsealedTwice(fixture.context, "openbao-1", 0), false);
@@ -71,7 +74,7 @@ describe("a follower that joins is given one key (hazards I3, F70): with two it 
     assert.equal(await wasUnsealedTwice(fixture.context, "openbao-1", 0), true);
   });
 
-  it("shows it in JSON, and beside a sidecar, too", async () => {
+  it("is also recognised as unsealed twice from a JSON log in a pod with a sidecar", async () => {
     const fixture = new StepFixture("follower-1");
     const containers = [{ name: "sidecar" }, { name: "openbao" }];
     fixture.kube.put(LOG.replace("/log", ""), { metadata: { name: "openbao-1" }, spec: { containers } });
@@ -81,10 +84,10 @@ describe("a follower that joins is given one key (hazards I3, F70): with two it 
   });
 
   for (const [title, voter, replaced] of [
-    ["is replaced, by its uid, while it has no vote: no write is lost", false, 1],
-    ["is left alone once it has a vote: two voters need both", true, 0],
+    ["is deleted, with its uid as a precondition, if it is not a voter yet", false, 1],
+    ["is not restarted if it is already a voter, because two voters need each other", true, 0],
   ] as const)
-    it(`with two starts ${title}`, async () => {
+    it(`whose log shows a second unseal ${title}`, async () => {
       const fixture = twoPods(voter);
       const removed: unknown[] = [];
       const remove = fixture.kube.remove.bind(fixture.kube);
@@ -101,10 +104,13 @@ describe("a follower that joins is given one key (hazards I3, F70): with two it 
     });
 });
 
-describe("a voter that was restarted while followers join (F1): of two voters one alone leads nothing", () => {
+describe("step follower, if an earlier node was restarted or removed while the followers join (F1),", () => {
   simulateTime();
 
-  /** What `step` does first while openbao-1 is sealed and openbao-0 cannot lead without it: "key" or "scale". */
+  /**
+   * Returns the first actions of `step` (unseals and scaling) while openbao-1 is sealed and openbao-0 cannot
+   * lead.
+   */
   const firstActs = async (step: string, replicas: number, sealed = false): Promise<string[]> => {
     const fixture = pausedOnRaft(step).statefulSet(replicas);
     const [first, second] = [fixture.servers["openbao-0"]!, fakeServer("raft", "test-token")];
@@ -133,7 +139,7 @@ describe("a voter that was restarted while followers join (F1): of two voters on
     return acts;
   };
 
-  it("it is waited for before cluster ids are compared: a sealed node names none (I28)", async () => {
+  it("waits for the follower to be unsealed before it compares cluster ids, because a sealed node reports none (I28)", async () => {
     const fixture = twoPods(true);
     const server = fixture.servers["openbao-1"]!;
     const { seal } = server;
@@ -142,23 +148,23 @@ describe("a voter that was restarted while followers join (F1): of two voters on
     assert.equal((await follower.verify(fixture.context, {}))["clusterId"], seal["cluster_id"]);
   });
 
-  it("it gets its key before one more node comes", async () =>
+  it("unseals the sealed voter openbao-1 before it adds openbao-2", async () =>
     assert.deepEqual(await firstActs("follower-2", 2), ["key for openbao-1", "scale"]));
 
-  it("it gets it from its own step, which waits for no leader before", async () =>
+  it("unseals the sealed voter openbao-1 in that follower's own step, without waiting for a leader first", async () =>
     assert.deepEqual(await firstActs("follower-1", 2), ["key for openbao-1"]));
 
-  it("openbao-0 gets its own where no hook has opened it since stage cutover", async () =>
+  it("unseals openbao-0 before it adds the first follower if no hook has done so", async () =>
     assert.deepEqual(await firstActs("follower-1", 1, true), ["key for openbao-0", "scale"]));
 
-  it("it is started again where somebody has scaled it away", async () =>
+  it("scales the StatefulSet up again if somebody has scaled the follower away", async () =>
     assert.deepEqual(await firstActs("follower-1", 1), ["scale"]));
 });
 
-describe("the audit log of a new server (I52)", () => {
+describe("step follower, when it prepares a new server's audit volume (I52),", () => {
   simulateTime();
 
-  /** The logs whose folders a Job makes on the follower's audit volume. */
+  /** Returns the audit logs whose folders a Job creates on the follower's audit volume. */
   const madeFor = async (log: string): Promise<(string | undefined)[]> => {
     const fixture = jobsEnd(twoPods(true), 0, { logs: 1 });
     fixture.kube.answer("text", LOG, () => START);
@@ -172,13 +178,13 @@ describe("the audit log of a new server (I52)", () => {
     );
   };
 
-  it("gets its folder by a Job: the server would make it so that nobody can enter it", async () =>
+  it("creates the audit log's subfolder in a Job, because the server would create it with unusable permissions", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/logs/a.log"), ["logs/a.log\n"]));
 
-  it("needs none at the top of the volume", async () =>
+  it("runs no Job if the audit log is at the root of the volume", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/a.log"), []));
 
-  it("is looked at once also where the values of a landed move have brought the server", async () => {
+  it("still runs once for a follower that the deployment tool started after stage land", async () => {
     const fixture = twoPods(true);
     const state = async () => (await follower.observe(fixture.context)).state;
     assert.equal(await state(), "done");
@@ -193,7 +199,7 @@ function vote(fixture: StepFixture, voter: boolean): void {
   fixture.servers["openbao-0"]!.peers = [peer(0), peer(1, { voter })];
 }
 
-/** openbao-1 has joined, is open, and has started twice. */
+/** Returns a cluster in which openbao-1 has joined, and its log shows that it was unsealed twice. */
 function twoPods(voter: boolean): StepFixture {
   const fixture = pausedOnRaft("follower-1").statefulSet(2);
   fixture.servers["openbao-1"] = { ...fakeServer("raft", "test-token"), isLeader: false, health: 429 };
@@ -203,10 +209,10 @@ function twoPods(voter: boolean): StepFixture {
   return fixture;
 }
 
-describe("a follower that has not joined (F49, F52)", () => {
+describe("step follower, if the new pod never joins (F49, F52),", () => {
   simulateTime();
 
-  it("is given no key: it would open nothing, and the leader's answer would come too late; DNS and both ports are named", async () => {
+  it("sends it no unseal key, and fails with advice to check DNS and the ports 8200 and 8201", async () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(2);
     fixture.pod("openbao-1", "uid-1");
     const asked: string[] = [];
@@ -224,10 +230,10 @@ describe("a follower that has not joined (F49, F52)", () => {
   });
 });
 
-describe("a node that is lost", () => {
+describe("step follower, if openbao-0 has lost the leadership while the third node joins,", () => {
   simulateTime();
 
-  it("with the leader on it, while the third joins: the votes are counted by whoever leads now (F42)", async () => {
+  it("asks the current leader whether the follower is a voter (F42)", async () => {
     const fixture = pausedOnRaft("follower-2").statefulSet(3);
     const node = fakeServer("raft", "test-token");
     fixture.servers["openbao-0"] = { ...node, isLeader: false, health: 429, peers: [] };

@@ -10,7 +10,7 @@ const PAIR = ["openbao-1", "openbao-2"];
 describe("the test restarts of a pair of followers (F42)", () => {
   simulateTime();
 
-  it("restarts the first follower once the second pod exists, and the second follower after it", async () => {
+  it("restart the first follower once the second pod exists, and then the second follower", async () => {
     const raft = new FollowerFixture();
     const writes: string[] = [];
     raft.fixture.kube.onWrite(({ verb, path }) => {
@@ -24,20 +24,23 @@ describe("the test restarts of a pair of followers (F42)", () => {
     assert.deepEqual(observed["restartedPods"], Object.fromEntries(PAIR.map((pod) => [pod, pods.get(pod)])));
   });
 
-  it("records no restart for pods without a hook, which are not restarted", async () => {
+  it("are not recorded for pods without an unseal hook, which are not restarted", async () => {
     const raft = new FollowerFixture(false);
     await raft.run("follower-1");
     assert.deepEqual((await raft.run("follower-2")).observed["restartedPods"], {});
   });
 });
 
-describe("the probation of a pair of followers (F42)", () => {
+describe("the waiting period before a pair of followers becomes voters (F42)", () => {
   simulateTime();
 
   /** With this timeout, a follower must stay up for 4 s, and be healthy for 2 s. */
   const INPUT = { podTimeoutSeconds: 16 };
 
-  /** Returns the duration of the probation. The first follower was seen a minute ago, and the second just now. */
+  /**
+   * Returns the length of the waiting period. The first follower was seen a minute ago, and the second just
+   * now.
+   */
   async function probationSeconds(
     change: (raft: FollowerFixture) => void = () => undefined,
   ): Promise<number> {
@@ -53,16 +56,16 @@ describe("the probation of a pair of followers (F42)", () => {
     return (performance.now() - started) / 1000;
   }
 
-  it("counts the time that the first has already been up, and waits until both have been healthy", async () => {
+  it("counts the time that the first follower has already been up, and lasts until both have been healthy long enough", async () => {
     const seconds = await probationSeconds();
     assert.ok(seconds >= 2 && seconds < 4, `${seconds} s`);
   });
 
-  it("counts from the start if the first has been restarted since", async () =>
+  it("starts again from zero if the first follower has been restarted since", async () =>
     assert.ok((await probationSeconds((raft) => raft.restart("openbao-1"))) >= 4));
 
   for (const probe of ["livenessProbe", "startupProbe"])
-    it(`gives a ${probe} the whole time to kill the second`, async () => {
+    it(`lasts its full length if the second follower has a ${probe} that could still kill it`, async () => {
       const withProbe = (raft: FollowerFixture) =>
         raft.fixture.kube.patch(`${PODS}/openbao-2`, {
           spec: { containers: [{ name: "openbao", [probe]: {} }] },
@@ -71,7 +74,7 @@ describe("the probation of a pair of followers (F42)", () => {
       assert.ok((await probationSeconds(withProbe)) >= 4);
     });
 
-  it("counts the healthy time from when the leader reports the second as healthy", async () => {
+  it("counts the healthy time from when the leader reports the second follower as healthy", async () => {
     const seconds = await probationSeconds(({ leader: { healthy = {} } }) => {
       healthy["openbao-2"] = false;
       setTimeout(() => (healthy["openbao-2"] = true), 1500);
@@ -79,7 +82,7 @@ describe("the probation of a pair of followers (F42)", () => {
     assert.ok(seconds >= 3.4, `${seconds} s`);
   });
 
-  it("is left to the second follower's step only if the first cannot become a voter meanwhile", async () => {
+  it("is left to the second follower's step only if the first follower cannot become a voter in the meantime", async () => {
     const [held, promoted] = [new FollowerFixture(false), new FollowerFixture(false)];
     promoted.leader.capabilities = ["read", "list", "sudo"];
     await Promise.all([held.run("follower-1"), promoted.run("follower-1")]);

@@ -11,7 +11,7 @@ const RUNNING = { restartCount: 0, started: true, state: { running: {} } };
 const TIMING = { initialDelaySeconds: 60, periodSeconds: 5, timeoutSeconds: 3, failureThreshold: 2 };
 const EXEC = { ...TIMING, exec: { command: ["/check"] } };
 
-/** The pods have a server, a sidecar, and an init container that is a sidecar. The one named `name` has these probes. */
+/** Each pod has a server, a sidecar and a native sidecar. The container named `name` gets these probes. */
 function withProbes(name: string, probes: object): FollowerFixture {
   const raft = new FollowerFixture(false);
   const container = (one: string) => ({ name: one, ...(one === name && probes) });
@@ -57,7 +57,10 @@ async function secondsOfSecondStep(raft: FollowerFixture): Promise<number> {
   return (performance.now() - started) / 1000;
 }
 
-/** Returns the message and the remedy, after it has checked that no follower is left, or ever had a vote. */
+/**
+ * Returns the failure's message and remedy, after it has asserted that no follower remains or ever became a
+ * voter.
+ */
 async function failureOf(raft: FollowerFixture): Promise<string> {
   await raft.run("follower-1", Infinity, INPUT);
   const error = await rejection(raft.run("follower-2", Infinity, INPUT));
@@ -65,7 +68,7 @@ async function failureOf(raft: FollowerFixture): Promise<string> {
   return `${error.message} ${JSON.stringify(remedyOf(error))}`;
 }
 
-describe("a follower votes only after it has outlived its probes as a standby (F42)", () => {
+describe("step follower, which lets a follower vote only after it has survived its probes as a standby (F42),", () => {
   simulateTime();
 
   for (const [name, kind, handler] of [
@@ -75,7 +78,7 @@ describe("a follower votes only after it has outlived its probes as a standby (F
     ["sidecar", "tcpSocket", { tcpSocket: { port: 9000 } }],
     ["native", "grpc", { grpc: { port: 9000 } }],
   ] as const)
-    it(`removes one whose container ${name} is stopped late by a liveness probe (${kind})`, async () => {
+    it(`removes the followers if a liveness probe (${kind}) stops container ${name} after more than a minute`, async () => {
       const raft = withProbes(name, { livenessProbe: { ...TIMING, ...handler } });
       stopAfter(raft, 83, name, "liveness");
       const text = await failureOf(raft);
@@ -95,14 +98,14 @@ describe("a follower votes only after it has outlived its probes as a standby (F
     assert.match(raft.said.join("\n"), /takes up to 158 s/);
   });
 
-  it("removes one whose startup probe never passes", async () => {
+  it("removes the followers if a sidecar's startup probe never passes", async () => {
     const raft = withProbes("sidecar", { startupProbe: EXEC });
     raft.podPatch["status"] = statusWith("sidecar", { started: false });
     stopAfter(raft, 80, "sidecar", "startup");
     assert.match(await failureOf(raft), /container sidecar in openbao-2, because its startup probe failed/);
   });
 
-  it("counts the time of a liveness probe from when the startup probe has passed", async () => {
+  it("starts the wait for a liveness probe only when the startup probe has passed, and so notices its late failure", async () => {
     const raft = withProbes("sidecar", { startupProbe: EXEC, livenessProbe: { exec: EXEC.exec } });
     raft.podPatch["status"] = statusWith("sidecar", { started: false });
     for (const pod of ["openbao-1", "openbao-2"])
@@ -120,7 +123,7 @@ describe("a follower votes only after it has outlived its probes as a standby (F
     assert.deepEqual(Object.keys(observed["restartedPods"] as object), ["openbao-1", "openbao-2"]);
   });
 
-  it("names the probe as the likely cause if there is no event", async () => {
+  it("names the liveness probe as the likely cause if a container was killed and there is no event", async () => {
     const raft = withProbes("openbao", { livenessProbe: EXEC });
     stopAfter(raft, 70, "openbao");
     assert.match(

@@ -9,7 +9,7 @@ function peer(ordinal: number, address = `openbao-${ordinal}.openbao-internal:82
   return { node_id: `${ordinal}f0e8c1a-1111-4111-8111-111111111111`, address, leader: false, voter: true };
 }
 
-describe("Raft nodes with random ids, by the chart's default setNodeId: false (I15)", () => {
+describe("step follower, if Raft's node ids are random because of the chart's default setNodeId: false (I15),", () => {
   const joined = async (...peers: FakePeer[]) => {
     const fixture = pausedOnRaft("follower-1").statefulSet(2);
     await fixture.done("inventory-cutover");
@@ -19,7 +19,7 @@ describe("Raft nodes with random ids, by the chart's default setNodeId: false (I
     return follower.observe(fixture.on("none"));
   };
 
-  it("a follower that has joined a source on Raft is known by its address", async () => {
+  it("identifies the follower by its address, and is done only if that member is a voter", async () => {
     assert.equal((await joined(peer(0), peer(1))).state, "done");
     assert.equal((await joined(peer(0), { ...peer(1), voter: false })).state, "todo");
     assert.equal((await joined(peer(0))).state, "todo");

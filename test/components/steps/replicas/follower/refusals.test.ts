@@ -12,30 +12,30 @@ import { simulateTime } from "../../../../support/simulatedTime";
 
 const SCALE = /\/scale$/;
 
-describe("step follower refuses before it writes", () => {
+describe("step follower refuses before it writes anything", () => {
   simulateTime();
 
-  it("follower: openbao-0 is on file storage, so there is nothing to join (hazard I5)", () =>
+  it("if openbao-0 still uses file storage, so that there is no Raft cluster to join (hazard I5)", () =>
     refusesToAct(follower, new StepFixture("follower-1"), "H2"));
 
-  it("follower: the one before it is not there yet (hazard I5)", () =>
+  it("if the previous follower does not exist yet (hazard I5)", () =>
     refusesToAct(follower, new StepFixture("follower-2").onRaft(), "F72"));
 
-  it("follower: a volume of an earlier life lies there (hazard I33)", () => {
+  it("if a volume claim from an earlier installation exists for the follower (hazard I33)", () => {
     const fixture = new StepFixture("follower-1").onRaft();
     fixture.servers["openbao-0"]!.peers = [];
     fixture.kube.put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-1", { metadata: {} });
     return refusesToAct(follower, fixture, "I33");
   });
 
-  it("follower: a source on Raft with nothing paused and inventoried has nothing to join yet (I5)", () =>
+  it("if the old server already uses Raft but no inventory has been taken yet (I5)", () =>
     refusesToAct(follower, pausedOnRaft("follower-1"), "H2", "none"));
 });
 
-describe("a StatefulSet that somebody has scaled down", () => {
+describe("step follower, if somebody has scaled the StatefulSet down and the follower's volume claim remains,", () => {
   simulateTime();
 
-  it("has its follower started again on its own volume (hazard I33)", async () => {
+  it("accepts the volume only if the journal shows that this migration started the follower (hazard I33)", async () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(1);
     fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
     fixture.servers["openbao-0"]!.peers = [peer(0)];
@@ -44,7 +44,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
     assert.equal((await follower.observe(fixture.context)).state, "todo");
   });
 
-  it("has a voter's volume kept though the journal is lost: the cluster knows its members (hazard I33)", async () => {
+  it("accepts a voter's volume without a journal, and warns against deleting volumes if there is no leader to ask (hazard I33)", async () => {
     const fixture = pausedOnRaft("follower-1").statefulSet(1);
     fixture.kube.put(CLAIM, { metadata: { uid: "u" } });
     const server = fixture.servers["openbao-0"]!;
@@ -58,10 +58,10 @@ describe("a StatefulSet that somebody has scaled down", () => {
   });
 });
 
-describe("a follower's pod whose volume does not come (F37)", () => {
+describe("step follower, if the follower's pod cannot get its volume (F37),", () => {
   simulateTime();
 
-  /** openbao-0 serves on Raft; openbao-1 is made with that status, and stays so. */
+  /** openbao-0 runs on Raft. The pod openbao-1 is created with this status, and keeps it. */
   async function joining(nodeName: string | undefined, status: object): Promise<StepFixture> {
     const fixture = await moved("follower-1").done("stop");
     fixture.kube.onWrite(({ path, body }) => {
@@ -74,7 +74,7 @@ describe("a follower's pod whose volume does not come (F37)", () => {
 
   for (const [what, nodeName, status, says] of [
     [
-      "lies in another zone, or in none",
+      "the pod cannot be scheduled",
       undefined,
       {
         phase: "Pending",
@@ -85,13 +85,13 @@ describe("a follower's pod whose volume does not come (F37)", () => {
       /for pod openbao-1 to run; last seen: Unschedulable: unbound claims$/,
     ],
     [
-      "is attached elsewhere, which its events alone tell",
+      "the volume is attached elsewhere and the pod stays in ContainerCreating",
       "node-2",
       waits("ContainerCreating"),
       /last seen: ContainerCreating$/,
     ],
   ] as const)
-    it(`${what}: the step says so and takes it out, openbao-0 serves on, and the way back is open`, async () => {
+    it(`times out with the pod's state, removes the follower and still allows a rollback if ${what}`, async () => {
       const fixture = await joining(nodeName, status);
       await assert.rejects(fixture.runAs(follower, "follower-1"), { reason: "Timeout", message: says });
       assert.deepEqual(
@@ -115,17 +115,17 @@ describe("a follower's old volume after a rollback (hazard I33)", () => {
   };
   const observed = (fixture: StepFixture) => follower.observe(fixture.context);
 
-  it("is taken when its Raft state was put aside", async () => {
+  it("is accepted if the rollback has moved its Raft files aside", async () => {
     const fixture = await withClaim("u1").done("rollback-set-aside-1", { claimUid: "u1" });
     assert.equal((await observed(fixture)).state, "todo");
   });
 
-  it("is refused when it is another volume than the one that was put aside", async () => {
+  it("is refused if the rollback moved the Raft files aside on a claim with another uid", async () => {
     const fixture = await withClaim("u2").done("rollback-set-aside-1", { claimUid: "u1" });
     await assert.rejects(observed(fixture), /I33/);
   });
 
-  it("is refused when a follower has run on it since, and a later rollback has not put it aside", async () => {
+  it("is refused if a follower has used it since, and a later rollback has not moved its Raft files aside", async () => {
     const fixture = await withClaim("u1").done("rollback-set-aside-1", { claimUid: "u1" });
     await fixture.wrote("follower-1", "act");
     assert.equal((await observed(fixture)).state, "todo", "a node of this cluster");

@@ -19,10 +19,10 @@ async function assertGoesOn(raft: FollowerFixture, ...steps: string[]): Promise<
   assert.deepEqual([raft.members.sort(), [...raft.leader.held!]], [ALL, []]);
 }
 
-describe("a follower cannot cost the quorum (F42, I27)", () => {
+describe("step follower, which must never cost the cluster its quorum (F42, I27),", () => {
   simulateTime();
 
-  it("the followers get their votes together, so there are never two voters", async () => {
+  it("makes both followers voters together, so that there are never exactly two voters", async () => {
     const raft = new FollowerFixture();
     await raft.run("follower-1");
     assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
@@ -36,7 +36,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     "initialises itself": /something has initialised openbao-1 before it could join.*\[I28\]$/,
   };
   for (const [fault, says] of Object.entries(words) as [FollowerFault, RegExp][])
-    it(`one that ${fault} is taken out, the step says why, and the next run goes on`, async () => {
+    it(`removes a follower that ${fault}, says why, and succeeds in the next run`, async () => {
       const raft = new FollowerFixture();
       raft.faults.set("openbao-1", fault);
       const error = await rejection(raft.run("follower-1"));
@@ -47,7 +47,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     });
 
   for (const pod of ["openbao-1", "openbao-2"])
-    it(`if ${pod} fails at its test restart, neither follower becomes a voter`, async () => {
+    it(`makes neither follower a voter, and removes both, if ${pod} fails at its test restart`, async () => {
       const raft = new FollowerFixture();
       raft.faults.set(pod, "fails at a restart");
       await raft.run("follower-1");
@@ -58,7 +58,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
       await assertGoesOn(raft, "follower-2");
     });
 
-  it("a hook that fails is named by its event", async () => {
+  it("reports the pod's FailedPostStartHook event if a follower's hook fails", async () => {
     const raft = new FollowerFixture();
     raft.faults.set("openbao-1", "never starts");
     raft.fixture.kube.put("/api/v1/namespaces/openbao/events/hook", {
@@ -68,7 +68,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     await assert.rejects(raft.run("follower-1"), /Pod openbao-1: FailedPostStartHook/);
   });
 
-  it("if the second fails, both are taken out, and its step alone brings both back", async () => {
+  it("removes both followers if the second one fails, and repeating only the second one's step adds both again", async () => {
     const raft = new FollowerFixture();
     raft.faults.set("openbao-2", "ends after joining");
     await raft.run("follower-1");
@@ -80,7 +80,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     await assertGoesOn(raft, "follower-2");
   });
 
-  it("the first may fail while no run watches", async () => {
+  it("still ends with three voters if the first follower crashed between the two steps", async () => {
     const raft = new FollowerFixture();
     await raft.run("follower-1");
     raft.crash("openbao-1");
@@ -88,7 +88,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     assert.deepEqual(raft.voterCounts, [1, 3]);
   });
 
-  it("where the user's tool sets the number of pods, one that fails stays, without a vote", async () => {
+  it("leaves a failing follower in the cluster as a non-voter if the user's tool sets the number of pods", async () => {
     const raft = new FollowerFixture();
     await raft.fixture.done("resume");
     raft.faults.set("openbao-1", "ends after joining");
@@ -97,7 +97,7 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
     await assertGoesOn(raft, "follower-1", "follower-2");
   });
 
-  it("one that waits for people is left waiting", async () => {
+  it("does not remove a follower if the wait for the key holders times out", async () => {
     const raft = new FollowerFixture(false);
     raft.fixture.kube.onWrite(() =>
       Object.assign(raft.fixture.servers["openbao-1"]?.seal ?? {}, { sealed: true }),
@@ -110,11 +110,11 @@ describe("a follower cannot cost the quorum (F42, I27)", () => {
   });
 });
 
-describe("a run that dies while it adds a follower (F1, F42)", () => {
+describe("a run that is killed while it adds a follower (F1, F42)", () => {
   simulateTime();
 
   for (const fault of [undefined, "ends after joining"] as const)
-    it(`leaves a leader, and the next run ends with three voters and no hold: ${fault ?? "no fault"}`, async () => {
+    it(`always leaves a leader, and the next run ends with three voters and no node marked as a non-voter (${fault ?? "no fault"})`, async () => {
       const diedAt = async (fence: number): Promise<boolean> => {
         const raft = new FollowerFixture();
         if (fault !== undefined) raft.faults.set("openbao-2", fault);
@@ -128,7 +128,7 @@ describe("a run that dies while it adds a follower (F1, F42)", () => {
       assert.ok(died[8] === true && died.at(-1) === false, "every write was tried");
     });
 
-  it("leaves no hold behind for a move that then ends with one node", async () => {
+  it("leaves a non-voter mark that step apply-replicas removes if the user then chooses a single node", async () => {
     const raft = new FollowerFixture();
     await assert.rejects(raft.run("follower-1", 4), /killed/);
     assert.deepEqual([raft.replicas, [...raft.leader.held!]], [1, ["openbao-1"]]);
@@ -137,7 +137,7 @@ describe("a run that dies while it adds a follower (F1, F42)", () => {
   });
 });
 
-describe("a server that marks only members, as OpenBao 2.7 does", () => {
+describe("step follower, with a server that can mark only existing members as non-voters, as OpenBao 2.7 does,", () => {
   simulateTime();
 
   const newer = () => {
@@ -146,7 +146,7 @@ describe("a server that marks only members, as OpenBao 2.7 does", () => {
     return raft;
   };
 
-  it("grows from one voter to three, and never has two", async () => {
+  it("grows the cluster from one voter to three, and never to two", async () => {
     const raft = newer();
     await raft.run("follower-1");
     assert.deepEqual([...raft.leader.held!], ["openbao-1"]);
@@ -168,7 +168,7 @@ describe("a server that marks only members, as OpenBao 2.7 does", () => {
     assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
   });
 
-  it("takes out a follower that fails, and leaves no mark on it", async () => {
+  it("removes a follower that fails, and leaves no non-voter mark for it", async () => {
     const raft = newer();
     raft.faults.set("openbao-1", "ends after joining");
     await assert.rejects(raft.run("follower-1"), /was removed from the cluster/);
@@ -176,7 +176,7 @@ describe("a server that marks only members, as OpenBao 2.7 does", () => {
   });
 });
 
-describe("a token without the rights to hold a vote back (F27)", () => {
+describe("step follower, with a token that may not mark followers as non-voters (F27),", () => {
   simulateTime();
 
   const withOldToken = () => {
@@ -185,20 +185,20 @@ describe("a token without the rights to hold a vote back (F27)", () => {
     return raft;
   };
 
-  it("finishes the move, and the step names the rights", async () => {
+  it("still adds both followers, and names the missing permission", async () => {
     const raft = withOldToken();
     await assertGoesOn(raft, "follower-1", "follower-2");
     assert.match(raft.said[0]!, /needs "update" on sys\/storage\/raft\/demote/);
   });
 
-  it("takes out a follower that never joined", async () => {
+  it("removes a follower that never joined", async () => {
     const raft = withOldToken();
     raft.faults.set("openbao-1", "never starts");
     await assert.rejects(raft.run("follower-1"), /was removed from the cluster/);
     assertAlone(raft);
   });
 
-  it("does not stop one that has a vote: the first server could never lead again", async () => {
+  it("does not remove a failing follower that is already a voter, because openbao-0 could never lead again", async () => {
     const raft = withOldToken();
     raft.faults.set("openbao-1", "ends after joining");
     await assert.rejects(raft.run("follower-1"), /none was removed|No node was removed/);
