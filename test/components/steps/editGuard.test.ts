@@ -23,8 +23,8 @@ import { pausedOnRaft, RELEASE, StepFixture } from "../../support/fixtures/stepC
 import { printed } from "../../support/printed";
 import { refuses } from "../../support/refuses";
 
-describe("the comparison before an apply", () => {
-  it("refuses before Flux is asked to reconcile, or gets the values for Raft", async () => {
+describe("the check for manual edits that applying the chart would undo", () => {
+  it("refuses before the HelmRelease is changed, both in step pause and before the values for Raft are applied", async () => {
     const fixture = patchUi(new StepFixture("pause").rendered("file"));
     await refuses(fixture.run(pause), "F102", /openbao-ui/);
     await refuses(applyRaftValues(fixture.context, await readServerState(fixture.context)), "F102");
@@ -32,7 +32,8 @@ describe("the comparison before an apply", () => {
   });
 
   for (const step of [applyReplicas, rollbackStop])
-    it(`refuses in step ${step.id}`, () => refuses(step.act(patchUi(pausedOnRaft(step.id)).context), "F102"));
+    it(`makes step ${step.id} refuse if a Service was edited by hand`, () =>
+      refuses(step.act(patchUi(pausedOnRaft(step.id)).context), "F102"));
 
   it("does not refuse while the server is stopped, sealed or without a leader", async () => {
     const leaderless = pausedOnRaft("stop");
@@ -46,7 +47,7 @@ describe("the comparison before an apply", () => {
   });
 });
 
-describe("the comparison after the user's apply", () => {
+describe("the check for lost manual edits, after the user's own tool has applied the values,", () => {
   let fixture: ExternalFixture;
   const edit = (): unknown =>
     fixture.kube.put(UI, uiService({ type: "NodePort" })).patch(UI, managedBy("kubectl-patch", TYPE_FIELD));
@@ -56,7 +57,7 @@ describe("the comparison after the user's apply", () => {
     fixture.kube.put(UI, uiService());
   });
 
-  it("refuses in every run until the edit is given up, and leaves the config for file storage", async () => {
+  it("reverts the config to file storage, and refuses in every run until the user gives up the lost edit", async () => {
     edit();
     appliesWhenAsked(fixture, apply);
     await refuses(fixture.run(askRaftValues), "F102", /spec.type was NodePort, and is now ClusterIP/);
@@ -65,7 +66,7 @@ describe("the comparison after the user's apply", () => {
     await fixture.run(askRaftValues);
   });
 
-  it("knows an edit that was made between two runs, if the apply comes while none watches", async () => {
+  it("finds a lost edit if both the edit and the apply happened between runs", async () => {
     await rememberObjects(fixture.context);
     edit();
     await assert.rejects(fixture.run(askRaftValues), /to apply the Helm values/);
@@ -73,7 +74,7 @@ describe("the comparison after the user's apply", () => {
     await refuses(fixture.run(askRaftValues), "F102", /was NodePort/);
   });
 
-  it("knows an edit that is made while the step waits", async () => {
+  it("finds a lost edit that was made while the step was waiting for the values", async () => {
     Object.assign(fixture.context.input, { podTimeoutSeconds: 30 });
     appliesWhenAsked(fixture, () => {
       edit();
@@ -84,14 +85,14 @@ describe("the comparison after the user's apply", () => {
     await refuses(fixture.run(askRaftValues), "F102", /was NodePort/);
   });
 
-  it("stops waiting if a post-renderer has overridden the values that the user has applied", async () => {
+  it("refuses instead of waiting on if a post-renderer has overridden the values that the user applied", async () => {
     Object.assign(fixture.context.input, { podTimeoutSeconds: 30 });
     const values = { server: { ha: { enabled: true, raft: { enabled: true, setNodeId: true } } } };
     appliesWhenAsked(fixture, () => recordObject(fixture, serverSet({ env: [] }), { values }));
     await refuses(fixture.run(askRaftValues), "F102", /post-renderer .* lacks BAO_RAFT_NODE_ID/);
   });
 
-  it("passes the changes for Raft, and the tool's own annotations", async () => {
+  it("accepts the changes that Raft needs, and changes to the tool's own annotations", async () => {
     const ingress = "/apis/networking.k8s.io/v1/namespaces/openbao/ingresses/openbao";
     const route = (name: string): unknown =>
       fixture.kube.put(ingress, {

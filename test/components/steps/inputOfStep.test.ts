@@ -22,7 +22,10 @@ const INNER = new Map([
 const waiver = (check: string) => [{ check, reason: "tested", expires: "2099-01-01" }];
 const inventory = (values: object) => ({ ...configOf().inventory, ...values });
 
-/** Changes of each config key, with the field that the change affects. "all" stands for a common field. */
+/**
+ * Sample changes of each config key, each with the input field that it affects. "all" means that every step
+ * has the field.
+ */
 const CHANGES: Record<keyof MigrationConfig, [value: unknown, field: InputField | "all" | "none"][]> = {
   context: [["other", "all"]],
   namespace: [["other", "all"]],
@@ -79,7 +82,7 @@ const CHANGES: Record<keyof MigrationConfig, [value: unknown, field: InputField 
   readTimeoutSeconds: [[77, "none"]],
 };
 
-describe("a change of a config key", () => {
+describe("a change of the config key", () => {
   const config = configOf();
   const changedBy = (key: string, value: unknown): string[] =>
     [...STEPS.keys()].filter(
@@ -105,7 +108,7 @@ describe("a change of a config key", () => {
       }
     });
 
-  it("keepCache repeats the trials and step stop, which write the server config for Raft", () => {
+  it("keepCache changes the input of only the trial steps and step stop, which write the server config for Raft", () => {
     assert.deepEqual(changedBy("keepCache", true), ["trial", "trial-cutover", "stop"]);
   });
 });
@@ -119,7 +122,7 @@ describe("the input of a step", () => {
   });
 
   for (const [host, inner] of INNER)
-    it(`is the same inside the process of ${host} as in its own process`, () => {
+    it(`is the same whether the step runs inside the process of step ${host} or in its own process`, () => {
       const ctx = { ...new StepFixture(host).context, input: stepInput(host, config) };
       for (const { id, script } of inner) {
         const step = loadStep(script);
@@ -129,11 +132,11 @@ describe("the input of a step", () => {
       }
     });
 
-  it("cannot be built without a finding that the step declares", () => {
+  it("cannot be built if a finding of the checks that the step needs, such as the chart, is missing", () => {
     assert.throws(() => inputOfStep(STEPS.get("zero-drift")!, config), /step zero-drift reads chart/);
   });
 
-  it("is read under the names that earlier releases have stored", () => {
+  it("is still parsed if it has the field names that earlier releases stored", () => {
     const older = { path: "restore", way: "one-node", file: "a.snap", maxEntryBytes: 1, movedAt: "then" };
     const { method, rollbackMode, snapshotFile } = parseInput({
       ...storedInput("services", config),

@@ -11,13 +11,13 @@ import { tempFolder } from "../../support/tempFolder";
 const CACHE = "node_modules/.cache/openbao-raft-migration";
 const ONLY_THE_FAILURE = /^\w+: failed: .*\nTo see whether .*\n {2}npm run status -- STACK\n$/;
 const NO_INPUT = /OPENBAO_MIGRATION_STEP is not set/;
-/** The last two are files beside the steps, and the last exports a function of its own name. */
+/** The last two are names of files beside the steps, and the last file exports a function of that name. */
 const NO_STEPS = ["nothing", "readyToStop", "runsOnFileStorage"];
 
-describe("launching a step and the program (hazard F66: what runs is what the sources say)", () => {
+describe("the launcher, which runs the steps and the program from bundles of the sources (hazard F66),", () => {
   let project: string;
 
-  // A project of its own: its sources are changed, and what is made of them lies in it.
+  // The tests use a copy of the project, because they change its sources and its cached bundles.
   before(() => {
     project = tempFolder("launch");
     const parts = ["components", "config.ts", "index.ts", "program.cjs"];
@@ -41,8 +41,8 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     return { status, stdout, stderr };
   }
 
-  it("runs the step of that name, from one file that was made of the sources", () => {
-    // The path is what stacks of the first release have in their state; no file is there any more.
+  it("runs a step by its name or by its path in the first release, from one bundle", () => {
+    // Stacks of the first release have this path in their state. The file no longer exists.
     for (const [given, step] of [
       ["roll", "roll"],
       ["components/steps/scripts/flip.ts", "flip"],
@@ -56,20 +56,20 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     assert.equal(bundles().length, 1);
   });
 
-  it("loads the program from one file, which Pulumi then calls", () => {
+  it("loads the Pulumi program from one bundle, and exports it as a function", () => {
     const { stdout, stderr } = node("--print", 'typeof require("./program.cjs")');
     assert.equal(stdout, "function\n");
     assert.equal(stderr, "");
     assert.equal(bundles("program").length, 1);
   });
 
-  it("has a step for each of the plan's scripts", () => {
+  it("bundles every step of the plan", () => {
     const text = readFileSync(bundles()[0]!, "utf8");
     for (const { script } of planSteps(3))
       assert.match(text, new RegExp(`/${script}\\.ts":\\(\\)=>`), script);
   });
 
-  it("makes the file anew when a source has changed, and keeps no old one", () => {
+  it("rebuilds the bundle when a source file has changed, and deletes the old bundle", () => {
     const [old] = bundles();
     const input = join(project, "components/run/stepInput.ts");
     writeFileSync(input, readFileSync(input, "utf8").replace("is not set;", "is missing in this test;"));
@@ -89,7 +89,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     }
   });
 
-  it("compiles the file again when the compiled code is damaged: Node would crash on it", () => {
+  it("compiles the bundle again if V8's code cache is damaged, because Node would crash on it", () => {
     const whole = readFileSync(codeCache());
     writeFileSync(codeCache(), Buffer.from(whole).fill(0, whole.length >> 1));
     const { stdout, stderr } = launch("flip");
@@ -102,7 +102,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     );
   });
 
-  it("compiles the file again when V8 rejects the compiled code, as after a change of Node", () => {
+  it("compiles the bundle again if V8 rejects the code cache, as it does after an upgrade of Node", () => {
     const foreign = Buffer.alloc(1000);
     const digest = createHash("sha256").update(foreign).digest("hex");
     writeFileSync(codeCache(), Buffer.concat([Buffer.from(digest), foreign]));
@@ -110,7 +110,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     assert.ok(readFileSync(codeCache()).length > 100_000);
   });
 
-  it("fails for a step that there is not, instead of ending well with nothing done (finding 0.1)", () => {
+  it("fails for a name that is not a step, instead of exiting successfully without doing anything (finding 0.1)", () => {
     for (const name of NO_STEPS) {
       const { status, stderr } = launch(name);
       assert.equal(status, 1);
@@ -118,8 +118,8 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     }
   });
 
-  it("makes the file in the user's own cache where node_modules cannot be written", () => {
-    // A file in the folder's place: root may write into any folder.
+  it("writes the bundles to the user's cache folder if node_modules is not writable", () => {
+    // A file takes the folder's place, because permissions would not keep root from writing.
     rmSync(join(project, "node_modules/.cache"), { recursive: true });
     writeFileSync(join(project, "node_modules/.cache"), "");
     for (const name of ["flip", "roll"]) {
@@ -133,7 +133,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     rmSync(join(project, "of-user"), { recursive: true });
   });
 
-  it("runs the sources where the file cannot be made, and says so", () => {
+  it("runs the source files directly, with a warning, if they cannot be bundled", () => {
     rmSync(join(project, "node_modules/esbuild"));
     const { status, stdout, stderr } = launch("flip");
     assert.equal(status, 1);
@@ -151,7 +151,7 @@ describe("launching a step and the program (hazard F66: what runs is what the so
     );
   });
 
-  it("finds no such step in the sources either", () => {
+  it("does not mistake a helper or an unknown name for a step when it runs the source files directly", () => {
     // Loading the sources takes seconds, so one process looks for all names.
     const findStep = 'require("./components/run/loadPart.cjs").loadPart("steps").findStep';
     const names = JSON.stringify(["flip", ...NO_STEPS]);

@@ -4,7 +4,7 @@ import { passedStep, planSteps } from "../../../components/run/plan";
 import { findStep, loadStep } from "../../../components/steps/loadStep";
 
 describe("loading a step by its name", () => {
-  it("finds every step of the plan: each file exports its step under the file's name", () => {
+  it("finds every step of the plan, because each file exports its step under the file's name", () => {
     const records = Object.values(MIGRATION_METHODS).flatMap((method) => planSteps(3, method));
     const scripts = new Set([...records, passedStep("land")].map(({ script }) => script));
     assert.deepEqual(
@@ -13,7 +13,7 @@ describe("loading a step by its name", () => {
     );
   });
 
-  it("does not take a helper for a step", () => {
+  it("fails for a file that exports a helper function instead of a step", () => {
     assert.throws(() => loadStep("runsOnFileStorage"), /no file runsOnFileStorage\.ts exports a step/);
   });
 });

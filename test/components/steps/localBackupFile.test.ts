@@ -7,7 +7,7 @@ import { StepFixture } from "../../support/fixtures/stepContext";
 import { refuses } from "../../support/refuses";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("a backup on this machine (hazard F65)", () => {
+describe("a backup file on the user's machine (hazard F65)", () => {
   const top = tempFolder("kept");
   let [folder, file] = ["", ""];
   let fixture: StepFixture;
@@ -25,7 +25,7 @@ describe("a backup on this machine (hazard F65)", () => {
   const files = () =>
     Object.fromEntries(readdirSync(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]));
 
-  it("does not get its name when the proof fails", async () => {
+  it("is kept with the suffix .unproved, and not under its own name, if its verification fails", async () => {
     const failing = writeBackupFile(fixture.context, file, (draft) => {
       writeFileSync(draft, "half");
       return Promise.reject(new Error("not proved"));
@@ -34,7 +34,7 @@ describe("a backup on this machine (hazard F65)", () => {
     assert.deepEqual(files(), { "b.unproved": "half" });
   });
 
-  it("renames an earlier backup, also one of a run that died before it was done, or of a move that was taken back", async () => {
+  it("does not overwrite an earlier backup of the same name, which is renamed even after an interrupted run or a rollback", async () => {
     const { sha256 } = await keep("first");
     await fixture.done("rollback-resume");
     await keep("second");
@@ -42,7 +42,7 @@ describe("a backup on this machine (hazard F65)", () => {
     assert.match(fixture.said.join(), /the earlier backup of this name is now/);
   });
 
-  it("is refused, with nothing written, where another file or a folder has the name, or the folder is missing", async () => {
+  it("is refused, and nothing is written, if an unrelated file or a folder has its name, or its folder is missing", async () => {
     writeFileSync(file, "mine");
     await refuses(keep("new"), "F87", /exists already/);
     await refuses(keep("new", folder), "F87", /exists already/);
@@ -51,7 +51,7 @@ describe("a backup on this machine (hazard F65)", () => {
     assert.deepEqual(files(), { b: "mine" });
   });
 
-  it("is written once for each name", async () => {
+  it("counts as already written only if the journal records the same file name", async () => {
     await fixture.done("backup-file", { file: "a" });
     const state = async (name: string) =>
       (await observeBackupFile(fixture.context, "backup-file", name)).state;

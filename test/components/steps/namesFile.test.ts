@@ -19,7 +19,7 @@ describe("a secret that a client deleted after the cutover (F23)", () => {
   let folder = "";
   beforeEach(() => (folder = tempFolder("openbao-names")));
 
-  it("stops the comparison, which says how to learn its name and how to let it go", async () => {
+  it("makes the comparison refuse without naming it, until inventory.accepted has its id", async () => {
     const { context, said } = await comparing(lose);
     const error = await rejection(runPhases(compareStep("compare-verify"), context));
     assert.match(error.message, /^found 1 item lost .*inventory\.namesFile.*inventory\.accepted/);
@@ -29,7 +29,7 @@ describe("a secret that a client deleted after the cutover (F23)", () => {
     assert.deepEqual([observed["lost"], observed["excused"]], [0, 1]);
   });
 
-  it("is named in the file that the user asked for, of mode 0600, and in no message", async () => {
+  it("is named only in the file that inventory.namesFile sets, which gets mode 0600, and in no message", async () => {
     const { context, said } = await comparing(lose);
     const namesFile = join(folder, "names.txt");
     writeFileSync(namesFile, "of an earlier run");
@@ -46,7 +46,7 @@ describe("a secret that a client deleted after the cutover (F23)", () => {
     assert.ok(message !== "" && !JSON.stringify([message, said]).includes("old/top"));
   });
 
-  it("is told as lost also where that file cannot be written", async () => {
+  it("is still reported as lost if the file for the names cannot be written", async () => {
     const { context, said } = await comparing(lose);
     writeFileSync(join(folder, "file"), "");
     const namesFile = join(folder, "file", "names.txt");

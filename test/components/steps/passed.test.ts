@@ -17,14 +17,17 @@ import type { AnyInput } from "../../support/stepInputs";
 
 const NS = "openbao";
 
-/** The step of a stage, in a cluster in which a program wrote the journal. */
+/**
+ * Returns the context of the step that records `stage` as passed, with a journal of the planned program
+ * version.
+ */
 function stepOf(fixture: StepFixture, stage: Stage, plan = PLAN): AnyContext {
   const journal = new Journal(fixture.kube, NS, "tester", PLAN.program);
   const input = { ...fixture.context.input, step: `passed-${stage}`, plan, stageSteps: idsOf(stage) };
   return { ...fixture.threeVoters().context, journal, input };
 }
 
-/** Steps of a stage with the config's defaults. */
+/** Returns the ids of a stage's steps, by default for the default config. */
 function idsOf(stage: Stage, config = configOf()): string[] {
   return stepsForConfig(config)
     .filter((step) => step.stage === stage)
@@ -50,7 +53,7 @@ async function evidenceIn(fixture: StepFixture) {
 }
 
 describe("step passed-STAGE", () => {
-  it("tells that a stage was passed, once, bound to the journal's own uid", async () => {
+  it("records that the stage was passed, with its plan and the journal's uid, and writes nothing the second time", async () => {
     const fixture = new StepFixture("passed-network");
     await carryOut(fixture, "network");
     assert.equal((await runPhases(passed, stepOf(fixture, "network"))).result, "done");
@@ -62,7 +65,7 @@ describe("step passed-STAGE", () => {
     assert.equal(fixture.kube.writes.length, writes);
   });
 
-  it("chains the stages", async () => {
+  it("yields evidence of all six stages if it runs after each of them", async () => {
     const fixture = new StepFixture("passed-network");
     for (const stage of ["network", "backup", "cutover", "replicas", "verify", "land"] as const) {
       await carryOut(fixture, stage);
@@ -87,7 +90,7 @@ describe("step passed-STAGE", () => {
       assert.equal(fixture.kube.peek(path) !== undefined, isKept);
     });
 
-  it("tells nothing of a stage that lacks a step, and stops nothing", async () => {
+  it("records no evidence, but does not fail, if a step of the stage was not done", async () => {
     const fixture = new StepFixture("passed-backup");
     await carryOut(fixture, "backup", PLAN.program, "file-copy");
     const { result, observed } = await runPhases(passed, stepOf(fixture, "backup"));
@@ -95,14 +98,14 @@ describe("step passed-STAGE", () => {
     assert.deepEqual((await evidenceIn(fixture)).stages, {});
   });
 
-  it("tells nothing of a stage that another version of the program carried out (F66)", async () => {
+  it("records no evidence of a stage that another version of the program ran (F66)", async () => {
     const fixture = new StepFixture("passed-backup");
     await carryOut(fixture, "backup", "q".repeat(64));
     await runPhases(passed, stepOf(fixture, "backup"));
     assert.deepEqual((await evidenceIn(fixture)).stages, {});
   });
 
-  it("keeps what was told when a later program or chart looks again (F64)", async () => {
+  it("keeps the recorded evidence unchanged if it runs again with another chart version (F64)", async () => {
     const fixture = new StepFixture("passed-backup");
     await carryOut(fixture, "backup");
     await runPhases(passed, stepOf(fixture, "backup"));
@@ -111,7 +114,7 @@ describe("step passed-STAGE", () => {
     assert.equal((await evidenceIn(fixture)).stages.backup?.plan.chart, PLAN.chart);
   });
 
-  it("tells nothing when there is no journal (F5)", async () => {
+  it("records no evidence and writes nothing if there is no journal (F5)", async () => {
     const fixture = new StepFixture("passed-network");
     const { result, observed } = await runPhases(passed, stepOf(fixture, "network"));
     assert.deepEqual([result, observed["evidence"]], ["already-done", "none"]);
@@ -122,7 +125,7 @@ describe("step passed-STAGE", () => {
     [undefined, ["network-probe"]],
     [{ nodeSubnets: ["10.0.0.0/24"], nodes: ["10.0.0.1"] }, ["talos-firewall", "network-probe"]],
   ] as const) {
-    it(`asks for the steps that the config asks for: ${steps.join(", ")} (F64)`, async () => {
+    it(`requires exactly the steps that the config selects for the stage: ${steps.join(", ")} (F64)`, async () => {
       const config = configOf(talos === undefined ? {} : { talos });
       const seen = await recordResources(
         false,
@@ -137,8 +140,8 @@ describe("step passed-STAGE", () => {
   }
 });
 
-describe("the evidence of a migration method (F64)", () => {
-  it("is of that path's own steps", async () => {
+describe("the evidence that stage cutover was passed (F64)", () => {
+  it("is recorded only if the steps of the configured migration method were done, and not those of another method", async () => {
     const fixture = new StepFixture("passed-cutover");
     const journal = new Journal(fixture.kube, "openbao", "tester", PLAN.program);
     const stepsOf = (method: MethodName) =>

@@ -20,7 +20,10 @@ import { underLease } from "../../../components/access/underLease";
 const NAMES = ["openbao-0", "openbao-1", "openbao-2"];
 const READY = { phase: "Running", conditions: [{ type: "Ready", status: "True" }] };
 
-/** Three nodes under openbao-0; a pod that is removed comes back, and the leader hands over to openbao-1. */
+/**
+ * Returns three nodes, led by openbao-0. A deleted pod comes back, and a step-down makes openbao-1 the
+ * leader.
+ */
 function cluster() {
   const fixture = new StepFixture("restart-nodes").statefulSet(3);
   const { kube, servers, context } = fixture;
@@ -45,8 +48,8 @@ function cluster() {
   return { fixture, removed, context: { ...context, bao } };
 }
 
-describe("the restart of each node", () => {
-  it("takes the standbys one by one, and the leader once it has handed over", async () => {
+describe("step restart-nodes", () => {
+  it("restarts the standbys one by one, and the leader after it has stepped down", async () => {
     const { context, removed } = cluster();
     const { result, observed } = await runPhases({ ...restartNodes, needsPause: false }, context);
     assert.deepEqual([result, observed], ["done", { restarted: 3 }]);
@@ -67,7 +70,7 @@ describe("the restart of each node", () => {
     assert.deepEqual(removed, ["openbao-1"]);
   });
 
-  it("goes on with those that a run which died has left", async () => {
+  it("restarts only the nodes that an interrupted run has not restarted yet", async () => {
     const { fixture, context, removed } = cluster();
     await fixture.wrote("restart-nodes", "act", {
       pods: { "openbao-0": "openbao-0-1/0", "openbao-1": "an-earlier-pod/0", "openbao-2": "openbao-2-1/0" },
@@ -76,7 +79,7 @@ describe("the restart of each node", () => {
     assert.deepEqual(removed, ["openbao-2", "openbao-0"]);
   });
 
-  it("removes no pod once its Lease is lost to another run (F9)", async () => {
+  it("deletes no pod once it has lost its Lease to another run (F9)", async () => {
     const { fixture, context, removed } = cluster();
     await fixture.wrote("restart-nodes", "act", { pods: { "openbao-1": "openbao-1-1/0" } });
     const lost = new Error("the Lease is lost");
@@ -86,10 +89,13 @@ describe("the restart of each node", () => {
   });
 });
 
-describe("the restart of followers that stage replicas has restarted", () => {
+describe("step restart-nodes, if stage replicas has already tested a restart of the followers,", () => {
   const step = { ...restartNodes, needsPause: false };
 
-  /** Three current pods after a failover to openbao-2. Step follower-2 has recorded these test restarts. */
+  /**
+   * Returns three up-to-date pods after a failover to openbao-2. Step follower-2 has recorded these test
+   * restarts.
+   */
   async function afterTestRestarts(restartedPods: Record<string, string>) {
     const { fixture, removed, context } = cluster();
     for (const pod of NAMES) fixture.servers[pod]!.isLeader = pod === "openbao-2";
@@ -100,7 +106,7 @@ describe("the restart of followers that stage replicas has restarted", () => {
   }
   const BOTH = { "openbao-1": "openbao-1-1/0", "openbao-2": "openbao-2-1/0" };
 
-  it("is not repeated, so the leader does not change again, and the journal says why", async () => {
+  it("restarts only openbao-0, so that the leader does not change again, and records why", async () => {
     const { fixture, removed, context } = await afterTestRestarts(BOTH);
     const { observed } = await runPhases(step, context);
     assert.deepEqual([removed, fixture.servers["openbao-2"]!.isLeader], [["openbao-0"], true]);
@@ -109,18 +115,21 @@ describe("the restart of followers that stage replicas has restarted", () => {
     assert.equal((await runPhases(step, context)).result, "already-done");
   });
 
-  it("is repeated for a follower whose pod is no longer the tested one", async () => {
+  it("also restarts a follower whose pod has been replaced since that test", async () => {
     const { removed, context } = await afterTestRestarts({ ...BOTH, "openbao-1": "an-earlier-pod/0" });
     await runPhases(step, context);
     assert.deepEqual(removed, ["openbao-0", "openbao-1"]);
   });
 });
 
-describe("the restarts if key holders unseal", () => {
+describe("step restart-nodes, if key holders unseal the servers,", () => {
   const step = { ...restartNodes, needsPause: false };
   const STARTED = "2026-01-01T10:00:00Z";
 
-  /** Three current pods after a trial and a failover to openbao-1. A pod that is removed comes back up to date. */
+  /**
+   * Returns three up-to-date pods after a trial and a failover to openbao-1. A deleted pod comes back up to
+   * date.
+   */
   async function held(input: Input, proofs = ["trial", "failover-drill"]) {
     const { fixture, removed, context } = cluster();
     const put = (pod: string, revision: string, creationTimestamp = STARTED): void => {
@@ -157,7 +166,7 @@ describe("the restarts if key holders unseal", () => {
     return { fixture, removed, put, changeConfig, ctx };
   }
 
-  it("are left out with a snapshot drill, and the screen and the journal say why", async () => {
+  it("restarts no node if a snapshot restore drill is planned, and says why on the screen and in the journal", async () => {
     const { fixture, removed, ctx } = await held({ hasSnapshotDrill: true });
     const { observed } = await runPhases(step, ctx);
     assert.deepEqual(
@@ -167,14 +176,14 @@ describe("the restarts if key holders unseal", () => {
     assert.ok(fixture.said.includes(`not restarted: ${NAMES.join(", ")}. ${WHY_NOT_RESTARTED}`));
   });
 
-  it("are one of the first server without a drill, which a second run does not take for a single node", async () => {
+  it("restarts only openbao-0 if no restore drill is planned, and finds nothing to do the second time", async () => {
     const { removed, ctx } = await held({});
     assert.equal((await runPhases(step, ctx)).observed["restarted"], 1);
     assert.equal((await runPhases(step, ctx)).result, "already-done");
     assert.deepEqual(removed, ["openbao-0"]);
   });
 
-  it("include a pod of an older revision", async () => {
+  it("still restarts a pod that runs an older revision of the StatefulSet", async () => {
     const { fixture, removed, put, ctx } = await held({ hasSnapshotDrill: true });
     put("openbao-2", "rev-0");
     assert.equal((await runPhases(step, ctx)).observed["restarted"], 1);
@@ -182,7 +191,7 @@ describe("the restarts if key holders unseal", () => {
     assert.match(fixture.said[0]!, /^openbao-2 has to be restarted/);
   });
 
-  it("include a pod that is older than the server config", async () => {
+  it("still restarts a pod that is older than the server config", async () => {
     const { removed, put, changeConfig, ctx } = await held({ hasSnapshotDrill: true });
     changeConfig("2026-01-01T10:30:00Z");
     for (const pod of NAMES.slice(1)) put(pod, "rev-1", "2026-01-01T11:00:00Z");
@@ -190,7 +199,7 @@ describe("the restarts if key holders unseal", () => {
     assert.deepEqual(removed, ["openbao-0"]);
   });
 
-  it("are all made if the journal lacks the trial or the failover that would replace them", async () => {
+  it("restarts all nodes if the journal lacks the trial migration or the failover drill", async () => {
     for (const proof of ["trial", "failover-drill"]) {
       const { fixture, ctx } = await held({ hasSnapshotDrill: true }, [proof]);
       for (const pod of NAMES) fixture.servers[pod]!.isLeader = pod === "openbao-0";
@@ -199,13 +208,13 @@ describe("the restarts if key holders unseal", () => {
   });
 });
 
-describe("a move that ends with one node", () => {
+describe("step restart-nodes in a migration to a single node", () => {
   keepEnvironment(WATCHER_FILE);
 
-  it("restarts the node all the same, unseals it at once, and names the outage", async () => {
+  it("restarts the node anyway, unseals it at once, and reports the length of the outage", async () => {
     const one = oneNode("restart-nodes");
     const server = one.servers["openbao-0"]!;
-    // Its hook still waits.
+    // The pod's postStart hook is still waiting.
     const pending = { phase: "Pending" };
     one.pod("openbao-0", "first", pending);
     one.kube.answer("remove", `${PODS}/openbao-0`, () => {
@@ -250,13 +259,13 @@ describe("the restart after stage harden has changed the unseal method", () => {
     return fixture.said.join("\n");
   }
 
-  it("asks the key holders once they have the key shares, although the config names a stored key", async () => {
+  it("asks the key holders to unseal once they have the key shares, and does not read the stored key", async () => {
     const said = await messagesWith({ shares: {} } as Input["harden"]);
     assert.match(said, /Unseal round of stage harden/);
     assert.doesNotMatch(said, /the stored key was read/);
   });
 
-  it("does not ask them if no key shares were made", async () => {
+  it("does not ask the key holders to unseal if no key shares were created", async () => {
     assert.doesNotMatch(await messagesWith(undefined), /Unseal round/);
   });
 });

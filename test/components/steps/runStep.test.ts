@@ -17,13 +17,13 @@ import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
 import { needs } from "../../support/needs";
 
-/** Steps as Pulumi starts them: processes, each run's below a parent of its own. */
-describe("a step of a second run", () => {
+/** The steps run as Pulumi starts them: as processes, with a separate parent process for each run. */
+describe("a step that a second run starts", () => {
   let folder: string;
   let server: Server;
   let asked: string[];
   let lease: LeaseObject | undefined;
-  /** What the API server does with a request for the Lease, and with any other. */
+  /** How the API server answers a request for the Lease, and any other request. */
   let answerLease: (response: ServerResponse) => void;
   let answerOther: () => void;
 
@@ -39,7 +39,7 @@ describe("a step of a second run", () => {
         if (request.url === "/api/v1/namespaces/openbao")
           return void response.end('{"metadata":{"uid":"u"}}');
         asked.push(`${request.method} ${request.url}`);
-        // Nothing else is answered: the step stands still.
+        // No other request is answered, so the step hangs.
         if (!request.url!.includes("/leases")) return answerOther();
         if (body !== "") lease = JSON.parse(body) as LeaseObject;
         answerLease(response);
@@ -65,7 +65,7 @@ describe("a step of a second run", () => {
     return { said: text(run.stdout), ended, interrupt };
   }
 
-  it("is refused while the first one is at work, names it, and asks for nothing but the namespace and the Lease (F8, F9)", async () => {
+  it("is refused while the first run holds the Lease, names that run, and reads only the namespace and the Lease (F8, F9)", async () => {
     answerLease = (response) => {
       const metadata = { name: LEASE_NAME, resourceVersion: String(asked.length) };
       const renewTime = new Date().toISOString();
@@ -83,29 +83,32 @@ describe("a step of a second run", () => {
     );
   });
 
-  needs("Linux").it("waits for no Lease of one that was interrupted (F3)", async () => {
-    // What the first one still asked for may be read after its end.
-    const atWork = (before?: string) =>
-      new Promise<void>((resolve) => {
-        answerOther = () => void (lease!.spec!.holderIdentity !== before && resolve());
-      });
-    let working = atWork();
-    const first = start();
-    await working;
-    const { holderIdentity } = lease!.spec!;
-    await first.interrupt();
-    working = atWork(holderIdentity!);
-    const started = Date.now();
-    const second = start();
-    await working;
-    assert.ok(Date.now() - started < 15_000, "the Lease of the first one lasts for 30 s");
-    assert.equal(lease!.spec!.leaseTransitions, 2);
-    await second.interrupt();
-  });
+  needs("Linux").it(
+    "takes over the Lease of an interrupted run without waiting for it to expire (F3)",
+    async () => {
+      // The first run's last requests may arrive after it has ended.
+      const atWork = (before?: string) =>
+        new Promise<void>((resolve) => {
+          answerOther = () => void (lease!.spec!.holderIdentity !== before && resolve());
+        });
+      let working = atWork();
+      const first = start();
+      await working;
+      const { holderIdentity } = lease!.spec!;
+      await first.interrupt();
+      working = atWork(holderIdentity!);
+      const started = Date.now();
+      const second = start();
+      await working;
+      assert.ok(Date.now() - started < 15_000, "the Lease of the first one lasts for 30 s");
+      assert.equal(lease!.spec!.leaseTransitions, 2);
+      await second.interrupt();
+    },
+  );
 });
 
 describe("the journal", () => {
-  it("names the step of the plan, not the script: each follower has entries of its own", async () => {
+  it("records a step under its id in the plan, and not under its script's name, so that each follower has its own entries", async () => {
     const fixture = new StepFixture("follower-2");
     const step: Step = {
       id: "follower",

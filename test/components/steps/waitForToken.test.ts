@@ -16,16 +16,16 @@ import { refuses, rejection } from "../../support/refuses";
 
 const OWN_TOKEN = "s.colleagueColleague0000001";
 
-describe("the end of an outage without a valid token", () => {
+describe("if the run that ends the outage has no valid token,", () => {
   for (const [lack, settings] of Object.entries(WITHOUT_TOKEN)) {
     it(`step unseal-0 succeeds with ${lack}, and records no peers`, async () => {
       const { observed } = await runPhases(unseal, asColleague(pausedOnRaft("unseal-0").context, settings()));
       assert.deepEqual([observed["peers"], observed["peersUnchecked"]], [undefined, true]);
     });
 
-    // A rollback that discards the writes finishes if its token is rejected, as its own test shows.
+    // A rollback that discards the writes does not wait if its token is rejected. Another test covers that.
     for (const step of lack === "an expired token" ? [compareCutover] : [compareCutover, rollbackCompare])
-      it(`step ${step.id} waits with ${lack}, and then compares with another token and no key`, async () => {
+      it(`step ${step.id} waits if it has ${lack}, and later compares the content with another token and no unseal key`, async () => {
         const { context } = await comparing();
         await context.journal.append({ step: "inventory-cutover", beat: "done", observed: {} });
         const bao = intercepted(context, ({ call }) =>
@@ -43,7 +43,7 @@ describe("the end of an outage without a valid token", () => {
       });
   }
 
-  it("the comparison refuses a Raft address that step unseal-0 could not check (I15)", async () => {
+  it("the comparison refuses a wrong Raft address that step unseal-0 could not check (I15)", async () => {
     const { context } = await comparing();
     await context.journal.append({ step: "unseal-0", beat: "done", observed: { peersUnchecked: true } });
     const body = { data: { config: { servers: [peer(0, { address: "10.0.0.7:8201" })] } } };
