@@ -6,7 +6,7 @@ import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao"
 
 const hmacKey = Buffer.alloc(32, 1);
 
-describe("a secret that was listed, and is missing when the values are read", () => {
+describe("a secret that was listed by name, but is missing when the values are read later,", () => {
   async function namesAfter(change: (model: ModelOpenBao) => unknown): Promise<string[]> {
     const model = new ModelOpenBao(modelContent());
     const before = await takeInventory(model, "token", { hmacKey, namesOnly: true });
@@ -24,16 +24,16 @@ describe("a secret that was listed, and is missing when the values are read", ()
       "old/top",
     ]));
 
-  it("leaves the inventory if a client may have deleted it", async () =>
+  it("is dropped from the inventory if its folder was listed without it, because a client may have deleted it", async () =>
     assert.deepEqual(await namesAfter(({ content }) => delete content.kv1["top"]), ["old/app/db"]));
 });
 
-describe("a transit key that has a newer version on a copy than on the real server", () => {
+describe("a transit key that has a newer version on a test server's copy than on the real server", () => {
   for (const [period, regressed] of [
     [3600, 0],
     [0, 1],
   ])
-    it(`is ${regressed ? "a" : "no"} loss with auto_rotate_period ${period}`, async () => {
+    it(`${regressed ? "counts" : "does not count"} as damaged if its auto_rotate_period is ${period}`, async () => {
       const model = new ModelOpenBao({ ...modelContent(), transitSettings: { auto_rotate_period: period } });
       const before = withoutRotatingKeys(await takeInventory(model, "token", { hmacKey }));
       model.content.transit["k1"] = 1;

@@ -20,19 +20,19 @@ async function compared(
 }
 
 describe("compareInventory", () => {
-  it("finds nothing between equal stores", async () => {
+  it("finds no difference between equal stores", async () => {
     const result = await compared(() => undefined);
     assert.equal(result.verdict, "equal");
     assert.equal(result.sameDigest, true);
     assert.equal(result.equal, result.counts.entries.before);
   });
 
-  it("fails for a lost entry", async () => {
+  it("fails if an item is lost", async () => {
     const result = await compared((content) => delete content.kv1["top"]);
     assert.deepEqual([result.verdict, result.lost.length, result.sameDigest], ["failed", 1, false]);
   });
 
-  it("does not miss a policy whose expiration has passed, and misses one that had time left", async () => {
+  it("excuses a missing policy that has expired, but fails for a missing policy that has not", async () => {
     const passing = (until: number) => (content: ModelContent) => {
       content.policies["short"] = "path {}";
       content.more = {
@@ -51,29 +51,29 @@ describe("compareInventory", () => {
     assert.deepEqual([lost.verdict, lost.lost.length], ["failed", 1]);
   });
 
-  it("tells what came after, and keeps the digest of what was there: a server makes things at its start", async () => {
+  it("lists added items but still passes with the same digest, because a server creates items when it starts", async () => {
     const result = await compared((content) => (content.kv1["new"] = { a: "b" }));
     assert.deepEqual([result.verdict, result.added.length, result.sameDigest], ["equal", 1, true]);
   });
 
-  it("fails when a version went back, although its content is older and whole", async () => {
+  it("fails if a KV v2 secret's current version number has gone back", async () => {
     const result = await compared((content) => delete content.kv2["app/db"]![3]);
     assert.deepEqual([result.verdict, result.regressed[0]?.why], ["failed", "version went back from 3 to 2"]);
   });
 
-  it("fails when a version has other content, or a destroyed one is back", async () => {
+  it("reports a version whose content has changed, and a destroyed version that is back, as damaged", async () => {
     const other = await compared((content) => (content.kv2["app/db"]![3] = { data: { a: "other" } }));
     assert.equal(other.regressed[0]?.why, "version 3 has different content");
     const back = await compared((content) => (content.kv2["app/db"]![1] = { data: { a: "old" } }));
     assert.equal(back.regressed[0]?.why, "version 1 was destroyed and is back");
   });
 
-  it("fails for a mount of the same path with another uuid", async () => {
+  it("fails if a mount has the same path but another uuid", async () => {
     const result = await compared((content) => (content.mountUuid = "uuid-2"));
     assert.deepEqual([result.verdict, result.regressed.length], ["failed", 4]);
   });
 
-  it("counts a write of a client as newer, and an old version that the limit pushed out as no loss", async () => {
+  it("passes if a client has written a newer version, even if the version limit has pushed out the oldest one", async () => {
     const newer = await compared((content) => (content.kv2["app/api"]![2] = { data: { key: "new" } }));
     assert.deepEqual([newer.verdict, newer.newer.length], ["equal", 1]);
     const trimmed = await compared((content) => {
@@ -82,7 +82,7 @@ describe("compareInventory", () => {
     assert.deepEqual([trimmed.verdict, trimmed.newer.length], ["equal", 1]);
   });
 
-  it("fails when a middle version is gone", async () => {
+  it("reports a secret as damaged if a version in the middle is missing", async () => {
     const result = await compared((content) => {
       delete content.kv2["app/db"]![2];
       content.kv2["app/db"]![4] = { data: {} };
@@ -90,24 +90,24 @@ describe("compareInventory", () => {
     assert.equal(result.regressed[0]?.why, "version 2 is gone");
   });
 
-  it("warns of a change that no version proves to be later", async () => {
+  it("only warns about a changed KV v1 secret, which has no version to show that it is newer", async () => {
     const result = await compared((content) => (content.kv1["top"] = { n: 2 }));
     assert.deepEqual([result.verdict, result.changed.length], ["warn", 1]);
   });
 
-  it("excuses what lies under a volatile prefix, and leaves it out of the digests", async () => {
+  it("excuses a lost item under a volatile prefix, and leaves it out of the digests", async () => {
     const result = await compared((content) => delete content.kv1["top"], ["old/"]);
     assert.deepEqual([result.verdict, result.excused.length, result.sameDigest], ["equal", 1, true]);
   });
 
-  it("excuses a path and what lies below it, and no neighbour whose name only begins alike (F23)", async () => {
+  it("applies a volatile prefix to that path and everything below it, but not to a name that merely begins with it (F23)", async () => {
     const lose = (content: ModelContent) => delete content.kv1["top"];
     assert.equal((await compared(lose, ["old/top"])).verdict, "equal");
     assert.equal((await compared(lose, ["old"])).verdict, "equal");
     assert.equal((await compared(lose, ["old/to"])).verdict, "failed");
   });
 
-  it("takes a transit key whose oldest versions were closed for changed, and one without the others for damaged (F23)", async () => {
+  it("counts a transit key as changed if its oldest versions were retired, and as damaged if its newest version is gone (F23)", async () => {
     const closing = (from: number) => (content: ModelContent) => (content.closedBelow = from);
     assert.deepEqual(
       (await compared(closing(2))).changed.map(({ why }) => why),
@@ -117,7 +117,7 @@ describe("compareInventory", () => {
     assert.equal(taken.regressed[0]?.why, "version went back from 2 to 1");
   });
 
-  it("fails when an entry became unreadable", async () => {
+  it("fails if an item has become unreadable, but only warns if it was unreadable before, too", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("old/top", 400);
     const broken = await takeInventory(bao, "token", { hmacKey });
@@ -126,7 +126,7 @@ describe("compareInventory", () => {
     assert.deepEqual([both.verdict, both.notCompared.entries.length], ["warn", 1]);
   });
 
-  it("does not take a folder for lost that could not be listed before, and can be now (F23)", async () => {
+  it("reports no loss, and lists the mount as not compared, if a folder could not be listed before but can be now (F23)", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("old/app/", 500);
     const before = await takeInventory(bao, "token", { hmacKey });
@@ -135,13 +135,13 @@ describe("compareInventory", () => {
     assert.ok(result.notCompared.mounts.includes("old/ (LIST answered 500)"));
   });
 
-  it("does not call a store without any token equal, nor one without any lease (F23)", async () => {
+  it("fails if all tokens are gone, and warns if all leases are gone (F23)", async () => {
     assert.equal((await compared((content) => (content.tokens = []))).verdict, "failed");
     assert.equal((await compared((content) => (content.leases = []))).verdict, "warn");
     assert.equal((await compared((content) => (content.tokens = ["c"]))).verdict, "equal");
   });
 
-  it("does not call a store equal that kept few of its tokens or leases (F23)", async () => {
+  it("fails or warns if only a small share of the tokens or leases is left (F23)", async () => {
     const taken = await takeOf();
     const verdict = (before: [number, number], after: [number, number], volatile: string[] = []) => {
       const [then, now] = [before, after].map(([tokens, leases]) => ({
@@ -158,7 +158,7 @@ describe("compareInventory", () => {
     assert.equal(verdict([5000, 900], [1000, 100]), "equal");
   });
 
-  it("takes what a login notes of aliases and groups for a client's writing, and the rest of an identity not (F23)", async () => {
+  it("attributes changes of identity groups and aliases to clients' logins, but not changes of entities (F23)", async () => {
     const taken = await takeOf();
     const names = ["team/identity/group/id/g", "identity/entity-alias/id/a", "identity/entity/id/e"];
     const of = (digest: string) => ({
@@ -178,7 +178,7 @@ describe("compareInventory", () => {
     );
   });
 
-  it("refuses inventories of two keys", async () => {
+  it("refuses two inventories whose digests were made with different keys", async () => {
     const other = await takeInventory(new ModelOpenBao(modelContent()), "t", {
       hmacKey: Buffer.alloc(32, 9),
     });
@@ -188,7 +188,7 @@ describe("compareInventory", () => {
     );
   });
 
-  it("names no entry", async () => {
+  it("includes no item's name in its result", async () => {
     const [before, after] = [await takeOf(), await takeOf((content) => delete content.kv1["top"])];
     assert.equal(
       JSON.stringify(compareInventory(before, after, { volatile: [] })).includes("old/top"),

@@ -20,8 +20,8 @@ const segment = fc
 const path = fc.array(segment, { minLength: 1, maxLength: 3 }).map((parts) => parts.join("/"));
 const kv1 = fc.dictionary(path, fc.dictionary(fc.string(), fc.jsonValue()), { minKeys: 1, maxKeys: 8 });
 
-describe("inventory, for any content", () => {
-  it("equals itself, whatever the names and values are", () =>
+describe("for randomly generated content,", () => {
+  it("two inventories of the same content compare as equal, whatever the names and values are", () =>
     fc.assert(
       fc.asyncProperty(kv1, async (entries) => {
         const content = { ...modelContent(), kv1: entries };
@@ -34,7 +34,7 @@ describe("inventory, for any content", () => {
       propertyRuns(60),
     ));
 
-  it("finds any one entry that is lost or changed", () =>
+  it("the comparison of inventories finds any single secret that is lost or changed", () =>
     fc.assert(
       fc.asyncProperty(kv1, fc.nat(), fc.boolean(), async (entries, pick, lose) => {
         const before = await take({ ...modelContent(), kv1: entries });
@@ -53,7 +53,7 @@ describe("inventory, for any content", () => {
       propertyRuns(60),
     ));
 
-  it("writes one canonical text for one value, whatever the order of its keys", () =>
+  it("canonicalJson returns the same text for a value, whatever the order of its keys", () =>
     fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), (record) => {
         const turned = Object.fromEntries(Object.entries(record).reverse());
@@ -63,7 +63,7 @@ describe("inventory, for any content", () => {
       propertyRuns(100),
     ));
 
-  it("survives nesting that would end a recursive program", () => {
+  it("canonicalJson handles 100,000 levels of nesting without overflowing the stack", () => {
     let deep: unknown = 1;
     for (let i = 0; i < 100_000; i++) deep = [deep];
     assert.equal(canonicalJson(deep).length, 200_001);

@@ -10,7 +10,7 @@ import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { rejection } from "../../../support/refuses";
 
-/** MiB of Node's heap; the whole program may take 512 MB. */
+/** The limit of Node's heap in MiB. The whole program may use 512 MB. */
 const HEAP = 256;
 
 const hmacKey = Buffer.alloc(32, 1);
@@ -20,7 +20,7 @@ function take(bao: ModelOpenBao, key = hmacKey): Promise<Inventory> {
 }
 
 describe("takeInventory", () => {
-  it("finds every entry, with the state of each version", async () => {
+  it("finds every item, and records whether each KV v2 version is live, deleted or destroyed", async () => {
     const { entries } = await take(new ModelOpenBao(modelContent()));
     const found = entries.map(({ name, version }) => `${name}${version === undefined ? "" : `@${version}`}`);
     assert.deepEqual(found.filter((name) => !name.startsWith("sys/mounts/")).sort(), [
@@ -45,7 +45,7 @@ describe("takeInventory", () => {
     ["00:00:00", 0],
     ["00:00:01", 1],
   ] as const)
-    it(`finds ${regressed} regressed if a secret of 00:00:00 is read at ${readAt}, and then has other content`, async () => {
+    it(`leads to ${regressed} damaged item(s) if a secret created at 00:00:00 is read at ${readAt}, and the same version later has other content`, async () => {
       const bao = new ModelOpenBao(modelContent());
       const answer = bao.request.bind(bao);
       let serverTime = Date.parse(`2020-01-01T${readAt}Z`);
@@ -57,7 +57,7 @@ describe("takeInventory", () => {
       assert.deepEqual([found.regressed.length, found.changed.length], [regressed, 1 - regressed]);
     });
 
-  it("only lists the secrets that were added since, and compares as if it had read them", async () => {
+  it("lists secrets that were added since the earlier inventory without reading them, and the comparison gives the same result", async () => {
     const content = modelContent();
     const before = await take(new ModelOpenBao(content));
     content.kv1["added"] = { n: 2 };
@@ -79,7 +79,7 @@ describe("takeInventory", () => {
     );
   });
 
-  it("takes the server's word for a version that has expired by its clock, and not yet by this one (F60)", async () => {
+  it("records a version as deleted if it has expired by the server's clock, but not yet by this machine's (F60)", async () => {
     const deletion_time = new Date(Date.now() + 60_000).toISOString();
     const content = modelContent();
     content.kv2["app/api"] = { 1: { deletion_time } };
@@ -94,7 +94,7 @@ describe("takeInventory", () => {
     assert.equal(entries.find(({ name }) => name === "secret/app/api")!.digests[1], "1:d");
   });
 
-  it("reads a version that has expired by this clock, and not yet by the server's (F60)", async () => {
+  it("reads a version that has expired by this machine's clock, but not yet by the server's (F60)", async () => {
     const content = modelContent();
     const deletion_time = new Date(Date.now() - 60_000).toISOString();
     content.kv2["app/api"] = { 1: { data: { key: "api-value" }, deletion_time } };
@@ -102,7 +102,7 @@ describe("takeInventory", () => {
     assert.match(entries.find(({ name }) => name === "secret/app/api")!.digests[1]!, /^1:l:/);
   });
 
-  it("holds no value and no plain hash of one", async () => {
+  it("stores neither a secret's value nor an unkeyed hash of it", async () => {
     const content = modelContent();
     const text = JSON.stringify(await take(new ModelOpenBao(content)));
     for (const value of ["kv1-value-of-app", "kv2-value", "api-value"]) {
@@ -116,13 +116,13 @@ describe("takeInventory", () => {
     }
   });
 
-  it("gives equal digests for equal content under one key, and others under another key", async () => {
+  it("gives equal content the same digest with the same HMAC key, and a different digest with another key", async () => {
     const first = await take(new ModelOpenBao(modelContent()));
     assert.equal((await take(new ModelOpenBao(modelContent()))).digest, first.digest);
     assert.notEqual((await take(new ModelOpenBao(modelContent()), Buffer.alloc(32, 2))).digest, first.digest);
   });
 
-  it("gives equal values at two places unequal digests", async () => {
+  it("gives equal values at two different paths different digests", async () => {
     const content = modelContent();
     content.kv1 = { a: { v: 1 }, b: { v: 1 } };
     const { entries } = await take(new ModelOpenBao(content));
@@ -130,7 +130,7 @@ describe("takeInventory", () => {
     assert.notEqual(a, b);
   });
 
-  it("only reads, but for one ciphertext of each transit key, and never a dynamic engine", async () => {
+  it("only reads, except to create and decrypt one ciphertext per transit key, and never calls a dynamic secrets engine", async () => {
     const bao = new ModelOpenBao(modelContent());
     const inventory = await take(bao);
     const others = bao.requests.filter((one) => !/^(GET|LIST) /.test(one));
@@ -142,7 +142,7 @@ describe("takeInventory", () => {
     assert.deepEqual(inventory.notCompared, ["cloud/ (cloud)"]);
   });
 
-  it("finds what the server keeps of its own, and nothing of that in a new store (I48)", async () => {
+  it("includes the server's own settings, such as CORS, headers and plugins, but none that have their defaults (I48)", async () => {
     const content = modelContent();
     const settings = async () =>
       (await take(new ModelOpenBao(content))).entries
@@ -175,7 +175,7 @@ describe("takeInventory", () => {
     ]);
   });
 
-  it("does without a setting of the server that the token may not read, and says so", async () => {
+  it("lists a server setting as not compared if the token may not read it", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("sys/config/cors", 403);
     assert.deepEqual((await take(bao)).notCompared, [
@@ -184,7 +184,7 @@ describe("takeInventory", () => {
     ]);
   });
 
-  it("marks an entry that cannot be read, and goes on", async () => {
+  it("marks an item that cannot be read as unreadable, and continues", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("old/top", 400);
     const { entries } = await take(bao);
@@ -195,9 +195,9 @@ describe("takeInventory", () => {
     );
   });
 
-  it("reads the rest of a folder in which one entry's metadata is damaged (F23)", async () => {
+  it("reads the rest of a folder in which one secret's metadata is damaged (F23)", async () => {
     const bao = new ModelOpenBao(modelContent());
-    // OpenBao reads the metadata of each entry for this listing, and fails it as a whole for one.
+    // OpenBao reads every secret's metadata for this listing, and fails the whole listing if one is damaged.
     bao.planted.set("secret/detailed-metadata/app/", 500).set("secret/metadata/app/db", 500);
     const { entries } = await take(bao);
     const found = entries.filter(({ kind }) => kind === "kv2").map(({ name, digests }) => [name, digests[0]]);
@@ -212,8 +212,11 @@ describe("takeInventory", () => {
     );
   });
 
-  describe("while clients write (F23)", () => {
-    /** Ten versions, which is all that KV v2 keeps; the client writes once the entry's metadata were read. */
+  describe("while clients write (F23),", () => {
+    /**
+     * The secret has ten versions, which is all that KV v2 keeps. The client writes right after its metadata
+     * was read.
+     */
     const meanwhile = async (
       write: (versions: ModelContent["kv2"][string], content: ModelContent) => void,
     ) => {
@@ -233,7 +236,7 @@ describe("takeInventory", () => {
       return { after, verdict: compareInventory(before, after, { volatile: [] }).verdict };
     };
 
-    it("takes an eleventh version, with which the first goes, for a newer one and not for a loss", async () => {
+    it("sees no loss if a client writes an eleventh version, which removes the first", async () => {
       const { verdict } = await meanwhile((versions) => {
         versions[11] = { data: { n: 11 } };
         delete versions[1];
@@ -241,7 +244,7 @@ describe("takeInventory", () => {
       assert.equal(verdict, "equal");
     });
 
-    it("leaves out an entry that goes, as one that was never there", async () => {
+    it("leaves out a secret that is deleted after its metadata was read", async () => {
       const { after } = await meanwhile((_versions, { kv2 }) => delete kv2["app/api"]);
       assert.equal(
         after.entries.some(({ name }) => name === "secret/app/api"),
@@ -250,7 +253,7 @@ describe("takeInventory", () => {
     });
   });
 
-  it("has the second factor of logins, which a reseed would drop otherwise (I48)", async () => {
+  it("lists the login MFA methods and enforcements, which a reseed would otherwise lose unnoticed (I48)", async () => {
     const bao = new ModelOpenBao(modelContent());
     const request = bao.request.bind(bao);
     const identity = { "identity/": { type: "identity", uuid: "u", accessor: "a" } };
@@ -263,7 +266,7 @@ describe("takeInventory", () => {
       assert.ok(bao.requests.some((one) => one.startsWith(`LIST /v1/identity/mfa/${what}`)));
   });
 
-  it("stops when the namespaces cannot be listed: all that lies in them would be left out (H2)", async () => {
+  it("fails if the namespaces cannot be listed, because all their content would be left out (H2)", async () => {
     for (const status of [400, 500]) {
       const bao = new ModelOpenBao(modelContent());
       bao.planted.set("sys/namespaces", status);
@@ -271,7 +274,7 @@ describe("takeInventory", () => {
     }
   });
 
-  it("goes on where the server knows no namespaces", async () => {
+  it("continues if the server does not support namespaces", async () => {
     for (const status of [404, 405]) {
       const bao = new ModelOpenBao(modelContent());
       bao.planted.set("sys/namespaces", status);
@@ -279,7 +282,7 @@ describe("takeInventory", () => {
     }
   });
 
-  it("stops when the token may not read something, and names no path of a secret", async () => {
+  it("fails if the token may not read a secret, without naming the secret's path", async () => {
     const bao = new ModelOpenBao(modelContent());
     bao.planted.set("old/app/db", 403);
     const error = await rejection(take(bao));
@@ -287,7 +290,7 @@ describe("takeInventory", () => {
     assert.ok(!error.message.includes("app/db"));
   });
 
-  it("does not follow a listing that leads to itself", async () => {
+  it("marks a folder with an empty name as unreadable, instead of listing it endlessly", async () => {
     const content = modelContent();
     content.kv1 = { "/x": { v: 1 }, "a//b": { v: 2 } };
     const { entries } = await take(new ModelOpenBao(content));
@@ -295,11 +298,11 @@ describe("takeInventory", () => {
     assert.deepEqual(entries.find((entry) => entry.name === "old/a//")?.digests, ["u"]);
   });
 
-  it("refuses a short key", () =>
+  it("refuses an HMAC key that is too short", () =>
     assert.rejects(take(new ModelOpenBao(modelContent()), Buffer.alloc(8)), /8 bytes/));
 });
 
-describe("the inventories of 100,000 entries (bounded memory)", () => {
+describe("two inventories of 100,000 items", () => {
   it("are taken, stored and compared in a heap of 256 MiB", async () => {
     const words = [
       `--max-old-space-size=${HEAP}`,
@@ -316,7 +319,7 @@ describe("the inventories of 100,000 entries (bounded memory)", () => {
 });
 
 describe("the inventory of a copy", () => {
-  it("lacks the default OIDC key of a child namespace, which a server makes in one of them at each start", () => {
+  it("leaves out the default OIDC key of a child namespace, which a server may create at any start", () => {
     const names = ["identity/oidc/key/default", "a/identity/oidc/key/own", "a/b/identity/oidc/key/default"];
     const entries = names.map((name) => ({ id: name, name, kind: "identity", mount: "", digests: [] }));
     const kept = withoutSelfMade({ entries } as unknown as Parameters<typeof withoutSelfMade>[0]).entries;
@@ -327,8 +330,8 @@ describe("the inventory of a copy", () => {
   });
 });
 
-describe("a copy that has the metadata of deleted secrets without their versions", () => {
-  it("is read to its end, however many they are", async () => {
+describe("the inventory of a copy that has the metadata of deleted secrets without their versions", () => {
+  it("marks each such version as unreadable and finishes, even with 150 of them", async () => {
     const model = new ModelOpenBao(modelContent());
     model.content.kv2 = Object.fromEntries(Array.from({ length: 150 }, (_, n) => [n, { 1: { data: n } }]));
     const answer = model.request.bind(model);

@@ -41,8 +41,8 @@ async function names(kube: FakeKube): Promise<string[]> {
   return (await kube.list(SECRETS)).map((secret) => secret.metadata?.name ?? "");
 }
 
-describe("inventoryStore", () => {
-  it("gives back what was saved, in chunks that a Secret can hold", async () => {
+describe("the storage of inventories in Kubernetes Secrets", () => {
+  it("returns a large inventory as it was saved, split into chunks that each fit into a Secret", async () => {
     const kube = new FakeKube();
     const inventory = inventoryOf(30_000);
     await saveInventory(kube, "openbao", "backup", inventory);
@@ -55,7 +55,7 @@ describe("inventoryStore", () => {
     );
   });
 
-  it("holds the RSA ciphertexts of thousands of transit keys in such chunks, too", async () => {
+  it("keeps each chunk within a Secret's size limit even with the RSA ciphertexts of thousands of transit keys", async () => {
     const kube = new FakeKube();
     const { entries, ...rest } = inventoryOf(5000);
     const probe = () => ({ ciphertext: `vault:v1:${randomBytes(512).toString("base64")}`, digest: "d" });
@@ -74,7 +74,7 @@ describe("inventoryStore", () => {
     assert.equal((await names(kube)).length, 2);
   });
 
-  it("still gives the old one when a save ended half-way", async () => {
+  it("still returns the old inventory if saving a new one failed halfway", async () => {
     const kube = new FakeKube();
     const first = inventoryOf(3);
     await saveInventory(kube, "openbao", "backup", first);
@@ -83,7 +83,7 @@ describe("inventoryStore", () => {
     assert.deepEqual(await loadInventory(kube, "openbao", "backup"), first);
   });
 
-  it("refuses a chunk that is not the one that was written", async () => {
+  it("refuses to load an inventory if one of its chunks was altered", async () => {
     const kube = new FakeKube();
     await saveInventory(kube, "openbao", "backup", inventoryOf(3));
     const chunk = (await names(kube)).find((name) => name.endsWith("-0"))!;
@@ -91,11 +91,11 @@ describe("inventoryStore", () => {
     await assert.rejects(loadInventory(kube, "openbao", "backup"), /chunk 0 is missing or differs/);
   });
 
-  it("knows none before one was saved", async () => {
+  it("returns nothing if no inventory has been saved", async () => {
     assert.equal(await loadInventory(new FakeKube(), "openbao", "backup"), undefined);
   });
 
-  it("makes the key once, and a second maker takes the first one's", async () => {
+  it("creates the HMAC key once, and returns the same key afterwards", async () => {
     const kube = new FakeKube();
     const key = await inventoryKey(kube, "openbao");
     assert.equal(key.length, 32);
@@ -103,14 +103,14 @@ describe("inventoryStore", () => {
     assert.equal(kube.writes.length, 1);
   });
 
-  it("refuses a key Secret that holds something else, and does not overwrite it", async () => {
+  it("refuses an HMAC key of the wrong length, and does not overwrite its Secret", async () => {
     const name = "openbao-raft-migration-inventory-key";
     const kube = new FakeKube().put(`${SECRETS}/${name}`, { metadata: { name }, data: { key: "AAAA" } });
     await assert.rejects(inventoryKey(kube, "openbao"), /contains 3 bytes.*expected 32/);
     assert.deepEqual(kube.writes, []);
   });
 
-  it("lists no Secret, and leaves none of a save or a removal that died in the middle (F59)", async () => {
+  it("removes the chunks of an interrupted save or removal without needing to list Secrets (F59)", async () => {
     const kube = new FakeKube().fail("get", SECRETS, 403);
     const chunks = (generation: string) =>
       [0, 1, 2].map((n) => `${SECRETS}/openbao-raft-migration-inventory-backup-${generation}-${n}`);
@@ -128,7 +128,7 @@ describe("inventoryStore", () => {
     assert.deepEqual(left(), []);
   });
 
-  it("removes inventories and key, and no other Secret", async () => {
+  it("removes the inventories and their HMAC key, and no other Secret", async () => {
     const kube = new FakeKube().put(`${SECRETS}/openbao-unseal`, { metadata: { name: "openbao-unseal" } });
     await inventoryKey(kube, "openbao");
     await saveInventory(kube, "openbao", "backup", inventoryOf(3));

@@ -33,7 +33,7 @@ describe("an inventory that takes the digests of KV v2 versions from an earlier 
       assert.equal(quick.digest, (await takeInventory(server, "token", { hmacKey })).digest);
     });
 
-  it("ignores digests that were made with another key", async () => {
+  it("ignores the earlier digests if they were made with another HMAC key", async () => {
     const server = new ModelOpenBao(modelContent());
     const versionsFrom = await takeInventory(server, "token", { hmacKey: Buffer.alloc(32, 2) });
     const quick = await takeInventory(server, "token", { hmacKey, versionsFrom });

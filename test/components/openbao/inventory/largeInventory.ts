@@ -1,4 +1,5 @@
-// Two inventories of 100,000 entries and their comparison, in a process of its own: its heap is bounded from outside.
+// Takes and compares two inventories of 100,000 items. It runs as a separate process, so that its heap can be
+// limited.
 import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { packInventory, unpackInventory } from "../../../../components/openbao/inventory/inventoryChunks";
@@ -12,7 +13,7 @@ async function main(): Promise<void> {
   for (let n = 0; n < ENTRIES; n++) content.kv1[`service-${n}`] = { password: `value-of-${n}` };
   const model = new ModelOpenBao(content);
   const hmacKey = Buffer.alloc(32, 1);
-  // As steps do: the first one comes from where it was stored.
+  // As in the steps, the first inventory is read back from its stored form.
   const before = unpackInventory(packInventory(await takeInventory(model, "token", { hmacKey })));
   // The second one is read under a rate limit quota, where requests wait in a queue.
   const quota = { status: 200, body: { data: { keys: ["everyone"], rate: 100_000 } } };

@@ -8,7 +8,7 @@ import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao"
 const mounts = (...types: string[]): object =>
   Object.fromEntries(types.map((type) => [`${type}/`, { type, uuid: type, accessor: type }]));
 
-/** Each of these paths is read for an item that earlier releases did not have. */
+/** The inventories of earlier releases had no items for these paths. */
 const SETTINGS: Readonly<Record<string, object>> = {
   "auth/jwt/cel/role/one": { message: "no" },
   "database/config/one": { allowed_roles: ["*"] },
@@ -56,9 +56,9 @@ async function differingItems(other: ModelOpenBao): Promise<string[]> {
 
 const itemOf = (path: string): string => (path.startsWith("database/") ? `${path}/settings` : path);
 
-describe("the settings of engines and of the server in an inventory", () => {
+describe("the inventory of the settings of engines and of the server", () => {
   for (const [path, data] of Object.entries(SETTINGS)) {
-    it(`shows a change of ${path}`, async () => {
+    it(`detects a change of ${path}`, async () => {
       const changed = serverWith({ ...SETTINGS, [path]: { ...data, another: "value" } });
       assert.deepEqual(await differingItems(changed), [itemOf(path)]);
     });
@@ -71,14 +71,14 @@ describe("the settings of engines and of the server in an inventory", () => {
     });
   }
 
-  it("does without an optional collection that the token may not list", async () => {
+  it("reports an optional collection as not compared, and leaves out its items, if the token may not list it", async () => {
     const bao = serverWith(SETTINGS);
     bao.planted.set("auth/cert/crls", 403);
     assert.ok((await take(bao)).notCompared.includes("auth/cert/crls (the token may not read it)"));
     assert.deepEqual(await differingItems(bao), ["auth/cert/crls/one"]);
   });
 
-  it("marks a setting that fails to be read", async () => {
+  it("marks a setting as unreadable if reading it fails", async () => {
     const bao = serverWith(SETTINGS);
     bao.planted.set("kubernetes/config", 412).set("database/roles/one", 412);
     const unreadable = (await take(bao)).entries.filter(({ digests }) => digests.includes("u"));
@@ -93,7 +93,7 @@ describe("the settings of engines and of the server in an inventory", () => {
     assert.deepEqual(await differingItems(serverWith(rotated)), []);
   });
 
-  it("has no item for a setting with its defaults, even if a newer server adds a field (I48)", async () => {
+  it("has no item for a setting that has its default values, even if a newer server adds a field (I48)", async () => {
     const defaults = { enabled: true, interval: 0, max_operations: 3_865_470_566, newer: true };
     const { entries } = await take(serverWith({ "sys/rotate/config": defaults }));
     assert.deepEqual(
@@ -102,7 +102,7 @@ describe("the settings of engines and of the server in an inventory", () => {
     );
   });
 
-  it("keeps the digest that stored inventories have for the name of a database role", async () => {
+  it("computes the same digest for a database role's name as the inventories that earlier releases stored", async () => {
     const { entries } = await take(serverWith(SETTINGS));
     assert.deepEqual(entries.find(({ name }) => name === "database/roles/one")?.digests, [
       "c:SVMn_B8MY64WT0R3h9sy0Q",
@@ -110,15 +110,15 @@ describe("the settings of engines and of the server in an inventory", () => {
   });
 });
 
-describe("the requests that are expected for an inventory", () => {
-  it("are as many below sys/ as a server without mounts gets", async () => {
+describe("the forecast of an inventory's requests", () => {
+  it("has as many requests below sys/ as a server without mounts really gets", async () => {
     const bao = new ModelOpenBao({ ...modelContent(), policies: {}, more: { "GET sys/mounts": {} } });
     const expected = [...expectedRequests((await take(bao)).entries)].filter(({ path }) => path === "sys/");
     // The quotas are also listed once before the inventory begins.
     assert.equal(expected.length, bao.requests.filter((one) => one.includes("/v1/sys/")).length - 1);
   });
 
-  it("have one read for the name and the settings of a database role", async () => {
+  it("counts one read for both the name and the settings of a database role", async () => {
     const { entries } = await take(serverWith(SETTINGS));
     const paths = [...expectedRequests(entries)].map(({ path }) => path);
     assert.deepEqual(

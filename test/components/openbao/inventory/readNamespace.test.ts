@@ -11,10 +11,10 @@ import {
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { prints } from "../../../support/printed";
 
-/** Each is a name that OpenBao accepts (helper/namespace/namespace.go, Validate). */
+/** OpenBao accepts each of these names (helper/namespace/namespace.go, Validate). */
 const NAMES = ["team", "team@x", "a:b", "(a)", "müller", "100%", "a?b#c", "名前", "a&b=c;d,e$f"];
 
-/** What OpenBao answers whose root namespace has `name`, and whose content lies in that one. */
+/** Returns the reply of a server whose content is all in the child namespace `name`. */
 function answer(name: string, inside: ModelOpenBao, method: string, target: string): Promise<OpenBaoReply> {
   const [coded = "", query = ""] = target.split("?");
   const path = decodeURIComponent(coded);
@@ -27,7 +27,7 @@ function answer(name: string, inside: ModelOpenBao, method: string, target: stri
   return Promise.resolve({ status: path in root ? 200 : 404, body: { data: root[path] } });
 }
 
-/** Over a plain socket: Node's HTTP server knows no method LIST. */
+/** Uses a plain socket, because Node's HTTP server does not accept the method LIST. */
 async function serving(name: string): Promise<Server> {
   const inside = new ModelOpenBao({ ...modelContent(), transit: {} });
   const server = createServer((socket) =>
@@ -47,14 +47,14 @@ async function serving(name: string): Promise<Server> {
   return server;
 }
 
-describe("a namespace of OpenBao that lets nobody read", () => {
+describe("reading an OpenBao namespace that is locked or sealed", () => {
   const closed: Record<string, RegExp> = {
     "API access to this namespace has been locked by an administrator":
       /^namespace "team\/a" is locked, [^]*bao namespace unlock team\/a$/,
     "namespace is sealed": /^namespace "team\/a" is sealed, [^]*bao namespace unseal team\/a$/,
   };
   for (const [said, words] of Object.entries(closed))
-    it(`is named, and not taken for a node that leads no longer: ${said}`, async () => {
+    it(`fails with its name and the command that opens it, and not as a lost leadership (${said})`, async () => {
       const reply = { status: 503, body: { errors: [said] } };
       const bao = { where: "openbao-0", request: () => Promise.resolve(reply), close: () => undefined };
       await assert.rejects(new InventoryReader(bao, "token").read("team/a/", "sys/mounts"), prints(words));
@@ -62,9 +62,9 @@ describe("a namespace of OpenBao that lets nobody read", () => {
     });
 });
 
-describe("a namespace of OpenBao whose name needs encoding", () => {
+describe("the inventory of an OpenBao namespace whose name needs URL encoding", () => {
   for (const name of NAMES)
-    it(`"${name}" is read as any other`, async () => {
+    it(`includes the secrets of namespace "${name}"`, async () => {
       const server = await serving(name);
       const bao = openBaoAt(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
       try {
@@ -77,7 +77,7 @@ describe("a namespace of OpenBao whose name needs encoding", () => {
     });
 });
 
-describe("a server that closes the connection when its workflows are listed, as 2.6.2 does if one is in a folder", () => {
+describe("the inventory, if listing workflows makes the server close the connection (as 2.6.2 does for a workflow in a folder),", () => {
   function server(): ModelOpenBao {
     const more = {
       "GET sys/workflows/manage/": { keys: ["team/join"] },
@@ -93,14 +93,14 @@ describe("a server that closes the connection when its workflows are listed, as 
   }
   const options = { hmacKey: Buffer.alloc(32, 1) };
 
-  it("has them scanned instead", async () => {
+  it("finds the workflows with a scan instead", async () => {
     const bao = server();
     const { entries } = await takeInventory(bao, "token", options);
     assert.ok(entries.some(({ name }) => name === "sys/workflows/manage/team/join"));
     assert.ok(bao.requests.includes("GET /v1/sys/workflows/manage/?scan=true"));
   });
 
-  it("has them reported as not compared if the token may not scan", async () => {
+  it("reports the workflows as not compared if the token may not scan", async () => {
     const bao = server();
     bao.planted.set("sys/workflows/manage/", 403);
     const { notCompared } = await takeInventory(bao, "token", options);

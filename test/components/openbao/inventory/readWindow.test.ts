@@ -23,27 +23,27 @@ async function read(roundTripMs: number, serverMs: number, memory?: string): Pro
   return trips;
 }
 
-describe("the parallel reads of an inventory", () => {
-  it("are 8 beside the cluster, however quick or slow the server is", async () => {
+describe("the number of parallel reads of an inventory", () => {
+  it("is 8 if the network latency is low, however fast or slow the server is", async () => {
     for (const serverMs of [0, 2, 200]) assert.equal((await read(3, serverMs)).widest, 8);
   });
 
-  it("read 1,000 secrets from 100 ms away within 30 round trips, and are never more than 64", async () => {
+  it("grows to 64 with a latency of 100 ms, so that 1,000 secrets take at most 30 round trips", async () => {
     const { count, widest } = await read(100, 2);
     assert.ok(count <= 30, `${count} round trips`);
     assert.equal(widest, 64);
   });
 
-  it("keep only 8 requests at a slow server", async () => {
+  it("grows only to 16 if the server is as slow as the network, so that 8 requests are at the server at a time", async () => {
     assert.equal((await read(100, 100)).widest, 16);
   });
 
-  it("are fewer for a server with little memory", async () => {
+  it("is lower for a server with a low memory limit", async () => {
     assert.equal((await read(100, 2, "128Mi")).widest, 16);
     assert.equal((await read(100, 2, "48Mi")).widest, 8);
   });
 
-  it("become fewer again when the server slows down", () => {
+  it("drops again when the server slows down", () => {
     const window = new ReadWindow(100);
     for (const durationMs of [101, 2000]) for (let n = 0; n < 64; n++) window.record(durationMs);
     assert.ok(window.parallel <= 9);

@@ -14,7 +14,7 @@ function take(bao: ModelOpenBao, before?: Inventory): Promise<Inventory> {
   return takeInventory(bao, "token", { hmacKey, before });
 }
 
-/** The comparison of a store with itself, after `change`. */
+/** Compares a store's inventory with the one that it has after `change`. */
 async function compared(change: Partial<ModelContent>, planted: [string, number][] = []) {
   const before = await take(modelOf());
   const bao = modelOf(change);
@@ -26,14 +26,14 @@ async function compared(change: Partial<ModelContent>, planted: [string, number]
 const posts = (requests: readonly string[]) => requests.filter((one) => one.startsWith("POST"));
 const probesOf = ({ entries }: Inventory) => entries.flatMap(({ probe }) => probe ?? []);
 
-describe("the old ciphertexts of transit", () => {
-  it("are decrypted by the inventory that is compared, which makes no new ones", async () => {
+describe("the test ciphertexts that an inventory stores for transit keys", () => {
+  it("are decrypted by the later inventory, which creates no new ones", async () => {
     const { verdict, decrypted, sameDigest, requests } = await compared({});
     assert.deepEqual([verdict, decrypted, sameDigest], ["equal", 1, true]);
     assert.deepEqual(posts(requests), ["POST /v1/transit/decrypt/k1"]);
   });
 
-  it("fail the comparison when the key decrypts them no longer, or to something else", async () => {
+  it("fail the comparison if the key no longer decrypts them, or decrypts them to another plaintext", async () => {
     const why = ["an old ciphertext no longer decrypts to the same plaintext"];
     for (const result of [
       await compared({}, [["transit/decrypt/k1", 400]]),
@@ -47,15 +47,15 @@ describe("the old ciphertexts of transit", () => {
     }
   });
 
-  it("stop with a token that may no longer decrypt: nothing is proved then", () =>
+  it("make the later inventory fail if the token may no longer decrypt, because nothing could be verified", () =>
     assert.rejects(compared({}, [["transit/decrypt/k1", 403]]), /POST transit\/\.\.\. answered 403/));
 
-  it("are one loss together with a key that is gone", async () => {
+  it("are not reported as a second problem if their key is lost", async () => {
     const { lost, regressed } = await compared({ transit: {} });
     assert.deepEqual([lost.length, regressed.length], [1, 0]);
   });
 
-  it("are given up with the key's old versions, or with a key that a client soft-deleted", async () => {
+  it("are not decrypted if a client has retired their key version or soft-deleted the key", async () => {
     for (const change of [
       { transit: { k1: 3 }, closedBelow: 3 },
       { transitSettings: { soft_deleted: true } },
@@ -66,7 +66,7 @@ describe("the old ciphertexts of transit", () => {
     }
   });
 
-  it("are not asked of a key that is derived, only signs, or may be an imported public half", async () => {
+  it("are not created for a key that is derived, only signs, or may be an imported public key", async () => {
     const publicHalf = { type: "rsa-4096", imported_key: true };
     for (const transitSettings of [{ derived: true }, { supports_decryption: false }, publicHalf]) {
       const bao = modelOf({ transitSettings });
@@ -74,7 +74,7 @@ describe("the old ciphertexts of transit", () => {
     }
   });
 
-  it("are left out where the server makes none, the token may not, or only the other side can decrypt", async () => {
+  it("are left out, without failing the inventory, if creating or decrypting them is refused", async () => {
     for (const [path, status] of [
       ["transit/datakey/wrapped/k1", 400],
       ["transit/datakey/wrapped/k1", 403],
@@ -89,7 +89,7 @@ describe("the old ciphertexts of transit", () => {
     }
   });
 
-  it("are missing in an inventory of an older run, which compares all the same", async () => {
+  it("may be missing from an older inventory, which still compares as equal", async () => {
     const { entries, ...rest } = await take(modelOf());
     const before = { ...rest, entries: entries.map(({ probe: _probe, ...entry }) => entry) };
     const bao = modelOf();
@@ -98,7 +98,7 @@ describe("the old ciphertexts of transit", () => {
     assert.deepEqual(posts(bao.requests), []);
   });
 
-  it("are kept without their plaintext", async () => {
+  it("are stored without their plaintext", async () => {
     const inventory = await take(modelOf());
     const { ciphertext } = probesOf(inventory)[0]!;
     const bao = modelOf();
