@@ -8,7 +8,7 @@ import { lookUpToken } from "../../../../components/openbao/openBaoStatus";
 const TOKEN = "s.0123456789abcdefghijklmn";
 
 describe("a concealed key or token", () => {
-  it("gives its content to `reveal`", () => {
+  it("is returned as plain content by `reveal`", () => {
     assert.equal(reveal(conceal(TOKEN)), TOKEN);
     assert.deepEqual(reveal(conceal({ data: TOKEN })), { data: TOKEN });
   });
@@ -39,7 +39,7 @@ describe("a concealed key or token", () => {
     );
   });
 
-  it("does not come back as text from looking it up in OpenBao", async () => {
+  it("is left out of the result of a token lookup, although OpenBao's reply contains it", async () => {
     const body = { data: { id: TOKEN, ttl: 60, policies: ["root"] } };
     const bao: OpenBao = {
       where: "a fake",

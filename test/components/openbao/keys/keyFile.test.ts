@@ -15,14 +15,18 @@ const TEXT = initOutput(SHARES, TOKEN);
 
 describe("the key file", () => {
   for (const [form, content, rootToken] of [
-    ["the printed output", TEXT, TOKEN],
-    ["JSON", JSON.stringify({ unseal_keys_b64: SHARES, root_token: TOKEN }), TOKEN],
+    ["the printed output of `bao operator init`", TEXT, TOKEN],
+    [
+      "the JSON output of `bao operator init`",
+      JSON.stringify({ unseal_keys_b64: SHARES, root_token: TOKEN }),
+      TOKEN,
+    ],
     ["a byte-order mark and CRLF", `\ufeff${TEXT.replaceAll("\n", "\r\n")}`, TOKEN],
-    ["UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le"), TOKEN],
+    ["the encoding UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le"), TOKEN],
     ["colour codes", TEXT.replace(/^.+$/gm, "\x1b[0m$&\x1b[0m"), TOKEN],
     ["one share on each line", `${SHARES.join("\r\n")}\r\n`, undefined],
   ] as const)
-    it(`is read with ${form}`, () => {
+    it(`is read correctly if it has ${form}`, () => {
       const read = readKeyFile(keyFileWith(content));
       assert.deepEqual(revealed([read.unsealKey, read.shares, read.rootToken]), [
         STEP_KEY,
@@ -31,7 +35,7 @@ describe("the key file", () => {
       ]);
     });
 
-  it("never takes a single unseal key for a token", () => {
+  it("yields an unseal key and no token if it contains a single unseal key", () => {
     const file = keyFileWith(`${STEP_KEY}\n`);
     assert.deepEqual(revealed([readKeyFile(file).unsealKey, readKeyFileToken(file)]), [STEP_KEY, undefined]);
   });
@@ -48,14 +52,14 @@ describe("the key file", () => {
     ["is too large", () => keyFileWith(TEXT.padEnd(100_001)), /has 100001 bytes/],
     ["is empty", () => keyFileWith("\n"), /is empty$/],
     ["has only a token", () => keyFileWith(TOKEN), /neither hex nor base64$/],
-    ["has two outputs", () => keyFileWith(TEXT + TEXT), /nor the complete output/],
+    ["has the output of two initialisations", () => keyFileWith(TEXT + TEXT), /nor the complete output/],
     [
-      "has a share twice",
+      "has the same key share twice",
       () => keyFileWith(`${SHARES[0]}\n${SHARES[0]}`),
       /"share 1" and "share 2" contain the same/,
     ],
     [
-      "has a share that was cut off",
+      "has a key share that was cut off",
       () => keyFileWith(initOutput([SHARES[0]!, SHARES[1]!.slice(0, 16)], TOKEN)),
       /\(number 2\) of 12 bytes/,
     ],

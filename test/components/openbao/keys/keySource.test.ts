@@ -46,13 +46,13 @@ describe("steps with a key file", () => {
     assert.equal(reveal((await readKeys(kube, input)).unsealKey), STEP_KEY);
   });
 
-  it("send the server as many shares as it needs", async () => {
+  it("send the server only as many key shares as it needs to unseal", async () => {
     const server = new SharedServer();
     await unseal(withKeyFile(new StepFixture("unseal-0")), server);
     assert.deepEqual([server.sealed, server.given], [false, keyShares().slice(0, 2)]);
   });
 
-  it("send none if the file has too few", async () => {
+  it("refuse, and send no key share, if the file has too few", async () => {
     const server = new SharedServer();
     const ctx = withKeyFile(new StepFixture("unseal-0"), keyFileWith(keyShares()[0]!));
     const { message } = await refuses(unseal(ctx, server), "F24");
@@ -60,7 +60,7 @@ describe("steps with a key file", () => {
     assert.deepEqual(server.given, []);
   });
 
-  it("prove the key without copying any key into the cluster, and notice when the file changes", async () => {
+  it("test the unseal key without copying any key into the cluster, and notice if the file changes later", async () => {
     const fixture = new StepFixture("key-proof");
     fixture.kube.put(KEY_SECRET, keySecretOf("0d".repeat(32), "in-secret"));
     provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));

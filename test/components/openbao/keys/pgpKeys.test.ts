@@ -45,7 +45,7 @@ describe("the PGP keys of people who get a key share", () => {
     }
   });
 
-  it("are refused where OpenBao could not encrypt a key share for them", () => {
+  it("are refused if they have expired, can only sign, or were revoked", () => {
     assert.deepEqual(found(PGP.alice, PGP.expired, PGP.signer, PGP.revoked), [
       "1: the key of Old <old@example.com>, which expired on 2020-01-02",
       "2: the key of Signer <signer@example.com>, which can sign, but not encrypt",
@@ -53,14 +53,14 @@ describe("the PGP keys of people who get a key share", () => {
     ]);
   });
 
-  it("may have a subkey that ends, until then", () => {
+  it("are accepted until their subkey expires, and refused afterwards", () => {
     assert.deepEqual(found(PGP.subkeyEnds), []);
     const { faults } = readPgpKeys([PGP.subkeyEnds], new Date("2028-01-02"));
     assert.match(faults[0]!.found, /expired on 2027-12-31/);
   });
 
-  it("are refused where a file is not one person's public key", () => {
-    // The tag of a private key's packet: the rest of it does not matter.
+  it("are refused if a file is missing, is not exactly one public key, or repeats an earlier key", () => {
+    // 0x94 is the tag of a private key's packet. The rest of the packet does not matter.
     const secret = Buffer.from(binary);
     secret[0] = 0x94;
     const both = Buffer.concat([binary, Buffer.from(PGP.bob, "base64")]);
@@ -85,7 +85,7 @@ describe("the PGP keys of people who get a key share", () => {
     );
   });
 
-  it("never fail otherwise, whatever the bytes are", () => {
+  it("are parsed without an exception, whatever bytes they contain", () => {
     fc.assert(
       fc.property(fc.nat(binary.length - 1), fc.nat(255), fc.nat(binary.length), (at, byte, length) => {
         const bytes = Buffer.from(binary);

@@ -13,9 +13,9 @@ function refusal(shares: string[], entries: Parameters<typeof proveKey>[1]) {
   return proof.proven ? assert.fail() : proof;
 }
 
-describe("the key proof (hazard F24)", () => {
+describe("proveKey, which tests an unseal key by decrypting the keyring (hazard F24),", () => {
   for (const version of [1, 2] as const) {
-    it(`opens a keyring of version ${version} with its key, in hex and in base64`, () => {
+    it(`accepts the right key, in hex and in base64, for a keyring of version ${version}`, () => {
       const { key, entries } = sealedStore({ version, terms: 3 });
       assert.deepEqual(proveKey([key], entries), { proven: true, terms: 3 });
       assert.deepEqual(proveKey([Buffer.from(key, "hex").toString("base64")], entries), {
@@ -25,26 +25,26 @@ describe("the key proof (hazard F24)", () => {
     });
   }
 
-  it("opens a store of before Vault 1.3, whose unseal key is the root key", () => {
+  it("accepts the right key for a store from before Vault 1.3, whose unseal key is the root key", () => {
     const { key, entries } = sealedStore({ legacy: true });
     assert.equal(proveKey([key], entries).proven, true);
   });
 
-  it("refuses the key of another store, and says at which entry", () => {
+  it("refuses the key of another store, and says that it does not decrypt the root key", () => {
     const { entries } = sealedStore();
     const proof = refusal([sealedStore().key], entries);
     assert.equal(proof.reason, "wrong-key");
     assert.match(proof.why, /the root key/);
   });
 
-  it("refuses entries of two stores put together: a restored keyring under another root key", () => {
+  it("refuses a store whose keyring was encrypted with another store's root key", () => {
     const one = sealedStore();
     const proof = refusal([one.key], { ...one.entries, keyring: sealedStore().entries.keyring });
     assert.equal(proof.reason, "wrong-key");
     assert.match(proof.why, /the keyring/);
   });
 
-  it("refuses a key of which one bit differs, wherever it is", () => {
+  it("refuses a key in which any single bit is flipped", () => {
     const { key, entries } = sealedStore();
     fc.assert(
       fc.property(fc.nat(255), (bit) => {
@@ -56,7 +56,7 @@ describe("the key proof (hazard F24)", () => {
     );
   });
 
-  it("takes a damaged entry for no proof, whatever byte is damaged or missing (hazard I18)", () => {
+  it("does not succeed if the stored root key or the keyring is damaged or cut off at any byte that an unseal reads (hazard I18)", () => {
     const { key, entries } = sealedStore();
     const { storedKeys, keyring } = entries as { storedKeys: Buffer; keyring: Buffer };
     const bytes = storedKeys.length + keyring.length;
@@ -73,7 +73,8 @@ describe("the key proof (hazard F24)", () => {
           storedKeys: damage(storedKeys, at),
           keyring: damage(keyring, at - storedKeys.length),
         };
-        // Bytes that no unseal looks at: the message's last field, and the term, which the AAD does not cover.
+        // An unseal ignores these bytes: the message's last field, and the term, which the AAD does not
+        // cover.
         const unread = at >= storedKeys.length - 2 && at < storedKeys.length + 4;
         return unread || !proveKey([key], damaged).proven;
       }),
@@ -81,7 +82,7 @@ describe("the key proof (hazard F24)", () => {
     );
   });
 
-  it("says of an unknown format that it is one, and not that the key is wrong", () => {
+  it("reports an entry in an unknown format as such, and not as a wrong key", () => {
     const { key, entries } = sealedStore();
     const keyring = Buffer.from(entries.keyring);
     keyring[4] = 3;
@@ -90,7 +91,7 @@ describe("the key proof (hazard F24)", () => {
     assert.equal(refusal([key], { ...entries, storedKeys }).reason, "unknown-format");
   });
 
-  it("never throws and never repeats the key, whatever is given", () => {
+  it("never throws and never includes the key in its result, whatever the input is", () => {
     const { entries } = sealedStore();
     fc.assert(
       fc.property(
@@ -109,11 +110,11 @@ describe("the key proof (hazard F24)", () => {
   });
 });
 
-describe("key shares", () => {
-  it("combine to the value at 0 of the polynomial through them", () => {
+describe("Shamir key shares", () => {
+  it("are combined by evaluating the polynomial through them at 0", () => {
     const constant = [1, 7, 200].map((x) => Buffer.from([0x74, 0x65, x]));
     assert.deepEqual(combineShares(constant), Buffer.from([0x74, 0x65]));
-    // f(x) = 0x2a + x: adding is XOR.
+    // f(x) = 0x2a + x, where addition is XOR.
     const straight = [1, 7, 200].map((x) => Buffer.from([0x2a ^ x, x]));
     assert.deepEqual(combineShares(straight), Buffer.from([0x2a]));
   });
@@ -125,7 +126,7 @@ describe("key shares", () => {
     assert.throws(() => combineShares([share]), /at least 2/);
   });
 
-  it("that are not of this store are a wrong key", () => {
+  it("are reported as a wrong key if they do not belong to the store", () => {
     const { entries } = sealedStore();
     const shares = [1, 2].map((x) => Buffer.concat([randomBytes(32), Buffer.from([x])]).toString("hex"));
     assert.equal(refusal(shares, entries).reason, "wrong-key");
@@ -136,14 +137,14 @@ describe("the fingerprint of a key", () => {
   const { key, entries } = sealedStore();
   const store = storeDigest(entries);
 
-  it("is one for hex and base64 of the same key, and another for another key or store", () => {
+  it("is the same for the hex and base64 forms of a key, and differs for another key or store", () => {
     const base64 = Buffer.from(key, "hex").toString("base64");
     assert.equal(keyFingerprint(key, store), keyFingerprint(base64, store));
     assert.notEqual(keyFingerprint(key, store), keyFingerprint(sealedStore().key, store));
     assert.notEqual(keyFingerprint(key, store), keyFingerprint(key, "other"));
   });
 
-  it("is not given for what is no key: it could be guessed", () => {
+  it("is not computed for a placeholder or a short text, which could be guessed from it", () => {
     assert.equal(keyFingerprint("REPLACE_AFTER_INIT", store), undefined);
     assert.equal(keyFingerprint("abcd", store), undefined);
   });

@@ -32,9 +32,9 @@ const dataOf = (texts: Record<string, string | Buffer>) =>
 const holding = (texts: Record<string, string | Buffer>) =>
   new FakeKube().put(SECRET, { data: dataOf(texts) });
 
-describe("keys as people store them (F25)", () => {
+describe("the unseal keys and the token in the key Secret (F25)", () => {
   for (const [form, text] of Object.entries(initOutputs(SHARES, ROOT_TOKEN))) {
-    it(`are read from ${form}`, async () => {
+    it(`are read from the output of "bao operator init" (${form})`, async () => {
       const { unsealKey, shares, rootToken } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
       assert.deepEqual(revealed([unsealKey, shares?.map(reveal).map(hexOf), rootToken]), [
         KEY,
@@ -43,7 +43,7 @@ describe("keys as people store them (F25)", () => {
       ]);
     });
 
-    it(`stay in ${form} when the token is taken out`, async () => {
+    it(`keep the unseal keys readable when the token is removed from the output of "bao operator init" (${form})`, async () => {
       const kube = holding({ init: text });
       await removeToken(kube, "openbao", WHOLE);
       assert.equal(reveal((await readUnsealKey(kube, "openbao", WHOLE)).unsealKey), KEY);
@@ -51,14 +51,14 @@ describe("keys as people store them (F25)", () => {
     });
   }
 
-  it("are read from the output of an init with one key", async () => {
+  it("are read from the output of an initialisation with a single unseal key", async () => {
     for (const text of Object.values(initOutputs([Buffer.from(KEY, "hex").toString("base64")], ROOT_TOKEN))) {
       const { unsealKey, shares } = await readKeySecret(holding({ init: text }), "openbao", WHOLE);
       assert.deepEqual([hexOf(reveal(unsealKey)), shares], [KEY, undefined]);
     }
   });
 
-  it("are read from a list of key shares", async () => {
+  it("are read from a list of key shares, separated by lines or commas or as JSON", async () => {
     for (const list of [`${SHARES.join("\n")}\n`, SHARES.join(","), JSON.stringify(SHARES, null, 2)])
       assert.equal(
         reveal((await readUnsealKey(holding({ "unseal-key": list }), "openbao", PLAIN)).unsealKey),
@@ -66,7 +66,7 @@ describe("keys as people store them (F25)", () => {
       );
   });
 
-  it("are taken with a line break, spaces, a byte-order mark, colours or the quotes of jq around them", async () => {
+  it("are read despite surrounding line breaks, spaces, a byte-order mark, colour codes or quotes", async () => {
     for (const form of ["@\n", "@\r\n", "  @ \n\n", "\ufeff@", "\x1b[0m@\x1b[0m\r\n", '"@"\n']) {
       const kube = holding({
         "unseal-key": form.replace("@", KEY),
@@ -77,7 +77,7 @@ describe("keys as people store them (F25)", () => {
     }
   });
 
-  it("are refused where two inits stand in one text, or one is cut short, by words that repeat nothing of it", async () => {
+  it("are refused, without being quoted, if the text has two initialisation outputs or a truncated one", async () => {
     const { text, JSON: json } = initOutputs(SHARES, ROOT_TOKEN);
     for (const init of [text + text, json + json, json.slice(0, 120)]) {
       const error = await rejection(readKeySecret(holding({ init }), "openbao", WHOLE));
@@ -89,7 +89,7 @@ describe("keys as people store them (F25)", () => {
     }
   });
 
-  it("give their token to tokenFile, too", () => {
+  it("may also be stored in tokenFile in the same formats, from which the token is read", () => {
     const folder = tempFolder("token");
     const login = stringify({ auth: { client_token: ROOT_TOKEN } });
     for (const text of [...Object.values(initOutputs(SHARES, ROOT_TOKEN)), login, ` ${ROOT_TOKEN}\r\n\r\n`]) {
@@ -98,7 +98,7 @@ describe("keys as people store them (F25)", () => {
     }
   });
 
-  it("are copied byte for byte", async () => {
+  it("are copied byte for byte into the Secret's backup copy", async () => {
     const init = initOutputs(SHARES, ROOT_TOKEN)["JSON in UTF-16"];
     const kube = holding({ init });
     const copy = await backUpKeySecret(kube, "openbao", WHOLE);
@@ -106,7 +106,7 @@ describe("keys as people store them (F25)", () => {
     assert.deepEqual(kept?.data, dataOf({ init }));
   });
 
-  it("of a new store are both kept where one key of the Secret is for both, in the cluster and in Git", async () => {
+  it("are both stored for a new store, in the cluster and in Git, even if the config names one data key for both", async () => {
     const made = concealedKeys({ unsealKey: KEY, rootToken: ROOT_TOKEN });
     const kube = holding({ init: "REPLACE_AFTER_INIT\n" });
     await (
@@ -117,7 +117,7 @@ describe("keys as people store them (F25)", () => {
     assert.equal(sameGeneration(keysIn(manifestOf(undefined, WHOLE, "openbao", live), WHOLE)!, made), true);
   });
 
-  it("in Git are the same keys in another spelling, and not with another token", () => {
+  it("match their copy in Git if the key is only encoded differently, but not if the token differs", () => {
     const stringData = {
       "unseal-key": `${Buffer.from(KEY, "hex").toString("base64")}\n`,
       "root-token": "s.a\n",
@@ -127,7 +127,7 @@ describe("keys as people store them (F25)", () => {
     assert.equal(sameGeneration(copy, concealedKeys({ unsealKey: KEY, rootToken: "s.b" })), false);
   });
 
-  describe("in the first preview", () => {
+  describe("when the gate checks them,", () => {
     function fixtureWith(texts: Record<string, string>, threshold = 2) {
       const fixture = standaloneFixture();
       fixture.kube.put(SECRET, { data: dataOf(texts) });
@@ -136,18 +136,18 @@ describe("keys as people store them (F25)", () => {
     }
     const init = initOutputs(SHARES, ROOT_TOKEN).JSON;
 
-    it("give no finding as the JSON of an init, nor with a line break", async () => {
+    it("cause no finding as the JSON output of `bao operator init`, or with a trailing line break", async () => {
       assert.equal(await gateFindings(fixtureWith({ init }), { keySecret: WHOLE }), "");
       const lines = { "unseal-key": `${KEY}\n`, "root-token": `${ROOT_TOKEN}\n` };
       assert.equal(await gateFindings(fixtureWith(lines, 1)), "");
     });
 
-    it("are counted against the threshold", async () => {
+    it("cause a finding if there are fewer key shares than the server's threshold", async () => {
       const found = await gateFindings(fixtureWith({ init }, 4), { keySecret: WHOLE });
       assert.match(found, /seal-one-share.*\n.*a threshold of at most 3,/);
     });
 
-    it("give one finding with the commands to type, where the config does not name their key", async () => {
+    it("cause one finding, with the command that fixes the config, if they are under a data key that the config does not name", async () => {
       const found = await gateFindings(fixtureWith({ "init.json": init }));
       assert.deepEqual(found.match(/^- [\w-]+/gm), ["- key-secret-present"]);
       assert.match(found, / --path --plaintext \S+unsealKey=init\.json --plaintext \S+rootToken=init\.json$/);
