@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { QuotaPacer } from "../../../../components/openbao/quota/quotaPacer";
 
-describe("requests beside a mount with a tight quota", () => {
-  it("pass those that wait for the quota, a few at a time, until the pacer is aborted", async () => {
+describe("the pacing of requests, if one mount has a tight rate limit quota,", () => {
+  it("lets requests to other mounts overtake the waiting ones within the parallel limit, and rejects the waiting ones on abort", async () => {
     const quota = {
       name: "slow",
       path: "slow/",
@@ -30,7 +30,7 @@ describe("requests beside a mount with a tight quota", () => {
     assert.deepEqual({ most, sent, requests }, { most: 3, sent: 21, requests: 19 });
   });
 
-  it("do not take the slot of a request whose turn under that quota has come", async () => {
+  it("sends a request to that mount as soon as its quota allows, ahead of queued requests to other mounts", async () => {
     const limits = { intervalSeconds: 1, blockSeconds: 0, inheritable: false };
     const quotas = [
       { name: "loose", path: "fast/", rate: 1e6, ...limits },

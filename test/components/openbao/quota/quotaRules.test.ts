@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { quotaFor, readQuotaRules } from "../../../../components/openbao/quota/quotaRules";
 
-describe("the quota that applies to a request", () => {
+describe("the path of the rate limit quota that applies to a request", () => {
   const paths = ["", "kv/", "kv/data/*", "kv/data/a*", "kv/data/a", "own/", "own/kv/", "shared/"];
   const quotas = paths.map((path) => ({
     ...{ name: path, path, rate: 1, intervalSeconds: 1, blockSeconds: 0 },
@@ -22,11 +22,11 @@ describe("the quota that applies to a request", () => {
     ["", "free/a", undefined],
     ["", "free/not/a", ""],
   ] as const)
-    it(`is ${JSON.stringify(expected)} for ${namespace}${path}`, () => {
+    it(`is ${JSON.stringify(expected)} for a request to ${namespace}${path}`, () => {
       assert.equal(quotaFor({ quotas, exemptPaths }, { namespace, path })?.path, expected);
     });
 
-  it("is never the quota of a login role", async () => {
+  it("is never that of a quota for a login role", async () => {
     const data = { keys: ["login"], path: "auth/approle/", role: "web", rate: 1 };
     assert.deepEqual((await readQuotaRules(() => Promise.resolve(data))).quotas, []);
   });

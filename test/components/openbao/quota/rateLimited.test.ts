@@ -29,28 +29,28 @@ describe("a request that a rate limit quota rejects", () => {
     assert.equal(await isLeader(await rejecting(1)), true);
   });
 
-  it("is told apart from the health of a standby", async () => {
+  it("is not confused with a standby's health status, which is also HTTP 429", async () => {
     assert.equal(await health(await rejecting(1, '{"standby":true}')), 429);
   });
 
-  it("is repeated if it downloads a snapshot", async () => {
+  it("is retried if it is a snapshot download", async () => {
     const sink = new PassThrough();
     await streamSnapshot(await rejecting(1), "token", sink, 5000);
     assert.equal(await text(sink), LEADER);
   });
 
-  it("fails at its time limit with the cause and a remedy, and without the path", async () => {
+  it("fails at its time limit with the cause and a remedy, and without naming the request's path", async () => {
     const reply = (await rejecting(Infinity)).request("GET", "/v1/kv/plum", { quotaWait: { limitMs: 400 } });
     await assert.rejects(reply, prints(/rate limit quota/, /needs no restart/, /^(?!.*plum)/s));
   });
 
-  it("is not reported as a timeout by the gate", async () => {
+  it("is reported by the gate as rate-limited, and not as a timeout", async () => {
     const bao = retryingClient(await rejecting(Infinity), { timeoutMs: 3000, retryMs: 0 });
     const seen = await observe("the leader", 3000, () => isLeader(bao));
     assert.equal(!seen.known && seen.failure, "rate-limited");
   });
 
-  it("does not use up the time limit of an election", async () => {
+  it("does not use up the time limit of a wait for a leader", async () => {
     const bao = await rejecting(3);
     let polls = 0;
     await until("a leader", 1.5, async () =>

@@ -3,7 +3,7 @@ import { isLeader, raftPeers } from "../../../../components/openbao/openBaoStatu
 import { withThrottledPolls } from "../../../../components/openbao/quota/throttledPolls";
 
 describe("a step that polls the Raft leader", () => {
-  it("stays below a quota of 15 requests in a second", async () => {
+  it("stays within a rate limit quota of 15 requests per second", async () => {
     const times: number[] = [];
     const bao = withThrottledPolls({
       where: "openbao-0",
