@@ -46,7 +46,7 @@ function record(key: string, bytes: number): Buffer {
   );
 }
 
-describe("the snapshot that a drill's server gets", () => {
+describe("the filtered snapshot that the restore drill's test server gets", () => {
   const folder = tempFolder("shut-in");
 
   async function membersOf(state: Buffer<ArrayBuffer>): Promise<Record<string, Buffer>> {
@@ -58,7 +58,7 @@ describe("the snapshot that a drill's server gets", () => {
     return members;
   }
 
-  it("has no audit device, leader, quota, lease of an engine or data of an acting mount, and all else byte for byte", async () => {
+  it("omits audit devices, leader entries, quotas, engine leases and mounts that could reach other systems, and keeps the rest unchanged", async () => {
     const sizes = [0, 1, 127, 128, 16_380, 300_000];
     const all = sizes.flatMap((bytes) =>
       [...KEPT, ...LEFT_OUT].sort().map((key) => ({ key, bytes: record(key, bytes) })),
@@ -69,6 +69,6 @@ describe("the snapshot that a drill's server gets", () => {
     assert.match(String(members["meta.json"]), new RegExp(`"Size":${kept.length}\\b`));
   });
 
-  it("is refused where an entry is cut off (hazard F28)", () =>
+  it("cannot be made if a storage entry of the original is cut off (hazard F28)", () =>
     assert.rejects(membersOf(Buffer.from(record("core/keyring", 50).subarray(0, 40))), /cut off/));
 });

@@ -18,7 +18,7 @@ import {
 import { tempFolder } from "../../../support/tempFolder";
 import { rejection } from "../../../support/refuses";
 
-describe("a snapshot is read to its end before it is trusted (hazard F28)", () => {
+describe("readSnapshot, which verifies a whole snapshot file (hazard F28),", () => {
   const folder = tempFolder("snapshot");
 
   function written(bytes: Buffer): string {
@@ -40,7 +40,7 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     return packed(parts);
   }
 
-  it("gives what a whole one says of itself", async () => {
+  it("returns the size, Raft index, term, nodes and creation time of an intact snapshot", async () => {
     const facts = await readSnapshot(written(packed(snapshotParts(Buffer.alloc(70_000, 1)))));
     const { stateBytes, index, term, nodes, createdAt } = facts;
     assert.deepEqual(
@@ -49,12 +49,12 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     );
   });
 
-  it("reads one whose store has 8 GiB or more: its size stands in a record before it", async () => {
+  it("reads a state whose size is in a PAX header, as it is for 8 GiB or more", async () => {
     const large = changed(({ members }) => (members[1]!.large = true));
     assert.equal((await readSnapshot(written(large))).stateBytes, 4096);
   });
 
-  it("refuses any other record, and one that nothing follows", async () => {
+  it("refuses a PAX header that has anything but one valid size, or that no file follows", async () => {
     for (const text of ["12 path=abc\n", "13 size=4096\n13 size=4096\n", "14 size=4096\n", "size=1"])
       await refuses(
         changed(({ members }) => members.unshift({ name: "x", content: Buffer.from(text), type: "x" })),
@@ -66,7 +66,7 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     );
   });
 
-  it("refuses it when it is cut off at any sixteenth", async () => {
+  it("refuses a snapshot that is truncated, at each of 16 lengths", async () => {
     const whole = packed(snapshotParts());
     for (let part = 0; part < 16; part++)
       await refuses(
@@ -75,7 +75,7 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
       );
   });
 
-  it("refuses it, or reads the very same, whichever bit is flipped", async () => {
+  it("either refuses a snapshot with a flipped bit, or reads the same content from it", async () => {
     const whole = packed(snapshotParts(Buffer.alloc(600, 3)));
     const good = await readSnapshot(written(whole));
     let [tried, refused] = [0, 0];
@@ -87,7 +87,7 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
       bytes[bit >> 3]! ^= 1 << (bit & 7);
       try {
         const { sums, sealedSums, sha256 } = await readSnapshot(written(bytes));
-        // Gzip's own time and system bytes and its padding change nothing inside; the file's digest still tells.
+        // Gzip's timestamp, OS byte and padding do not affect the content. The file's digest still changes.
         assert.deepEqual([sums, sealedSums], [good.sums, good.sealedSums]);
         assert.notEqual(sha256, good.sha256);
       } catch (error) {
@@ -98,13 +98,13 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     assert.ok(refused > tried * 0.9, `${refused} of ${tried}`);
   });
 
-  it("refuses a member that no snapshot has", () =>
+  it("refuses an archive with a file that does not belong in a snapshot", () =>
     refuses(
       changed(({ members }) => members.push({ name: "extra", content: Buffer.from("x") })),
       /a file that does not belong in a snapshot/,
     ));
 
-  it("refuses a path that leads elsewhere, and a link", async () => {
+  it("refuses an archive with a path that leads outside it, or with a link", async () => {
     await refuses(
       changed(({ members }) => (members[0]!.name = "../meta.json")),
       /a file that does not belong in a snapshot/,
@@ -115,7 +115,7 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     );
   });
 
-  it("refuses a member that is there twice, and one that is missing", async () => {
+  it("refuses an archive in which a file appears twice or is missing", async () => {
     await refuses(
       changed(({ members }) => members.push(members[0]!)),
       /meta.json twice/,
@@ -126,13 +126,13 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     );
   });
 
-  it("refuses content that its sums do not fit", () =>
+  it("refuses a state that does not match its checksum", () =>
     refuses(
       changed(({ members }) => (members[1]!.content = Buffer.alloc(4096, 9))),
       /SHA256SUMS does not match state.bin/,
     ));
 
-  it("refuses a size that meta.json does not know", () => {
+  it("refuses a state whose size differs from the one in meta.json", () => {
     const parts = snapshotParts();
     const other = snapshotParts(Buffer.alloc(8));
     parts.members[0] = other.members[0]!;
@@ -145,38 +145,38 @@ describe("a snapshot is read to its end before it is trusted (hazard F28)", () =
     return refuses(packed(parts), /declares 8 bytes of state, but state.bin has 4096/);
   });
 
-  it("refuses a small member that is not small, without holding it", () =>
+  it("refuses an oversized SHA256SUMS.sealed", () =>
     refuses(
       changed(({ members }) => (members[3]!.content = Buffer.alloc(100_000))),
       /SHA256SUMS.sealed has 100000 bytes/,
     ));
 
-  it("refuses what follows the end", async () => {
+  it("refuses data after the end of the archive", async () => {
     const whole = packed(snapshotParts());
     await refuses(Buffer.concat([whole, whole]), /after its end-of-archive marker/);
     await refuses(Buffer.concat([whole, Buffer.from("garbage")]), /gzip|follows/);
   });
 
-  it("refuses text, an empty file and plain tar", async () => {
+  it("refuses plain text, an empty file and an uncompressed tar archive", async () => {
     for (const bytes of [Buffer.from("307 Temporary Redirect"), Buffer.alloc(0), Buffer.alloc(2048)])
       await refuses(bytes, /gzip|end-of-archive marker/);
   });
 });
 
-describe("the stored key is proved on a snapshot before anything is stopped (hazard F29)", () => {
+describe("the test that the stored unseal key decrypts a snapshot (hazard F29)", () => {
   const sums = (parts: SnapshotParts) => ({
     sums: parts.members[2]!.content,
     sealedSums: parts.members[3]!.content,
   });
 
-  it("takes the key of its cluster, as base64 and as hex", () => {
+  it("accepts the key of the snapshot's cluster, in base64 and in hex", () => {
     assertKeyDecryptsSnapshot(sums(snapshotParts()), SNAPSHOT_KEY.toString("base64"));
     assertKeyDecryptsSnapshot(sums(snapshotParts()), SNAPSHOT_KEY.toString("hex"));
   });
 
   for (const [title, key] of [
-    ["another key", Buffer.alloc(32, 8).toString("base64")],
-    ["a share of a longer kind", Buffer.alloc(33, 7).toString("base64")],
+    ["another cluster's key", Buffer.alloc(32, 8).toString("base64")],
+    ["a 33-byte key share", Buffer.alloc(33, 7).toString("base64")],
     ["a placeholder", "REPLACE_AFTER_INIT"],
     ["nothing", ""],
   ] as const) {
@@ -187,19 +187,19 @@ describe("the stored key is proved on a snapshot before anything is stopped (haz
       ));
   }
 
-  it("takes sums in another order, as the server writes them at times", () => {
+  it("accepts checksums that are listed in another order, as the server sometimes writes them", () => {
     const { sums: text, sealedSums } = sums(snapshotParts());
     const [meta, state] = text.toString().split("\n");
     const turned = Buffer.from(`${state}\n${meta}\n`);
     assertKeyDecryptsSnapshot({ sums: turned, sealedSums }, SNAPSHOT_KEY.toString("hex"));
   });
 
-  it("refuses sums that were not sealed with the others", () => {
+  it("refuses checksums that differ from the snapshot's sealed checksums", () => {
     const mixed = { ...sums(snapshotParts()), sums: sums(snapshotParts(Buffer.alloc(9))).sums };
     assert.throws(() => assertKeyDecryptsSnapshot(mixed, SNAPSHOT_KEY.toString("hex")), SnapshotProblem);
   });
 
-  it("says that another seal cannot be proved", () => {
+  it("reports that a snapshot was not sealed by one Shamir key if its sealed checksums have another format", () => {
     for (const sealedSums of [Buffer.alloc(0), Buffer.from([0x0a, 0x7f, 1]), Buffer.alloc(90, 0xff)])
       assert.throws(
         () => assertKeyDecryptsSnapshot({ sums: Buffer.alloc(1), sealedSums }, SNAPSHOT_KEY.toString("hex")),
@@ -208,14 +208,14 @@ describe("the stored key is proved on a snapshot before anything is stopped (haz
   });
 });
 
-describe("an old snapshot is not the truth (hazard F30)", () => {
+describe("the check of a snapshot's age (hazard F30)", () => {
   const facts = (createdAt: number) =>
     ({ createdAt: new Date(createdAt).toISOString() }) as Parameters<typeof assertFresh>[0];
   const now = TAKEN_AT + 3_600_000;
 
-  it("takes one of the last hours", () => assertFresh(facts(TAKEN_AT), 2, now));
-  it("refuses one that is older", () =>
+  it("accepts a snapshot that is younger than the limit", () => assertFresh(facts(TAKEN_AT), 2, now));
+  it("refuses a snapshot that is older than the limit", () =>
     assert.throws(() => assertFresh(facts(TAKEN_AT), 0.5, now), /1\.0 h ago; expected at most 0\.5 h/));
-  it("refuses one from the future", () =>
+  it("refuses a snapshot that is dated in the future", () =>
     assert.throws(() => assertFresh(facts(now + 3_600_000), 2, now), /in the future/));
 });

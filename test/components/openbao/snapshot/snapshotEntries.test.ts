@@ -23,8 +23,8 @@ function read(state: Buffer, piece: number) {
   return { keys };
 }
 
-describe("the keys in a snapshot's state", () => {
-  it("are the same, however the bytes are cut into pieces", () => {
+describe("the reader of the storage entries in a snapshot's state", () => {
+  it("finds the same entry names however the stream is split into chunks", () => {
     const key = fc.string({ unit: "grapheme", minLength: 1, maxLength: 200, size: "max" });
     const entries = fc.array(fc.tuple(key, fc.nat(20_000)), { minLength: 1, maxLength: 5 });
     fc.assert(
@@ -39,7 +39,7 @@ describe("the keys in a snapshot's state", () => {
     );
   });
 
-  it("are refused where the state is cut off, empty or of another form (hazard F28)", () => {
+  it("refuses a state that is truncated, empty or in another format (hazard F28)", () => {
     const state = entry("core/keyring", 40);
     for (const wrong of [
       state.subarray(0, 5),

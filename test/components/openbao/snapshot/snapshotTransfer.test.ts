@@ -10,10 +10,10 @@ import { SnapshotProblem } from "../../../../components/openbao/snapshot/readSna
 import { tempFolder } from "../../../support/tempFolder";
 import { rejection } from "../../../support/refuses";
 
-describe("a snapshot's folder that cannot be written (F65)", () => {
+describe("saveSnapshot (F65)", () => {
   const folder = tempFolder("snapshot-folder");
 
-  it("is told by name before the server is asked, and ends no process", async () => {
+  it("names a missing folder before it asks the server, and leaves no file if the server answers with an error", async () => {
     let asked = 0;
     const slow = {
       where: "openbao-0",
@@ -27,7 +27,7 @@ describe("a snapshot's folder that cannot be written (F65)", () => {
     assert.deepEqual(readdirSync(folder), []);
   });
 
-  it("that has no room left in the middle ends the snapshot, and leaves no half one under its name", async () => {
+  it("fails, and leaves no partial file, if the disk fills up during the download", async () => {
     const full = Object.assign(new Error("ENOSPC: no space left on device, write"), { code: "ENOSPC" });
     const half = {
       where: "openbao-0",
