@@ -5,7 +5,7 @@ import type { OpenBao } from "../../../../components/openbao/openBaoClient";
 const KV2 = { type: "kv", options: { version: "2" } };
 const ONE = { keys: ["a"] };
 
-/** A server with this data, by namespace and path. A number stands for a status. */
+/** Simulates a server with this data, by namespace and path. A number stands for an HTTP status. */
 function serverWith(store: Record<string, object | number>, requests: string[] = []): OpenBao {
   return {
     where: "openbao-0",
@@ -37,7 +37,7 @@ const identity = (issuer: string, ...granted: string[]) =>
     },
   );
 
-describe("findAffectedMounts", () => {
+describe("findAffectedMounts, which looks for mounts that behave differently on Raft,", () => {
   for (const [title, store, ids] of [
     ["a transit mount without keys", engine({ type: "transit" }), "transit-cache"],
     ["a transit mount without a cache", engine({ type: "transit", config: { force_no_cache: true } }), ""],
@@ -46,31 +46,35 @@ describe("findAffectedMounts", () => {
     ["KV v2 without a secret", engine(KV2), "empty-kv deadlock"],
     ["an unused database mount", engine({ type: "database" }), ""],
     [
-      "a static role",
+      "a database mount with a static role",
       engine({ type: "database" }, { "m/config": ONE, "m/static-roles": ONE }),
       "static-roles rotate-root",
     ],
     [
-      "a dynamic role",
+      "a database mount with a dynamic role",
       engine({ type: "database" }, { "m/config": ONE, "m/roles": ONE }),
       "rotate-root deadlock",
     ],
     ["Kubernetes auth with a stored token", kubernetes(true), "reviewer-token"],
     ["Kubernetes auth with the pod's current token", kubernetes(false), ""],
     ["Kubernetes auth without a config", method("kubernetes"), ""],
-    ["secret IDs with unlimited uses", appRole(0), ""],
-    ["secret IDs with one use", appRole(1), ""],
-    ["secret IDs with ten uses", appRole(10), "counted-uses"],
+    ["AppRole secret IDs with unlimited uses", appRole(0), ""],
+    ["AppRole secret IDs with one use", appRole(1), ""],
+    ["AppRole secret IDs with ten uses", appRole(10), "counted-uses"],
     ["OIDC auth", method("oidc"), "jwt-config"],
     ["identity tokens with the default issuer", identity(""), "oidc-issuer"],
-    ["an issuer that the token may write", identity("https://bao.example", "update"), "stored-issuer"],
     [
-      "an issuer that the token may only read",
+      "a custom issuer of identity tokens that the token may write",
+      identity("https://bao.example", "update"),
+      "stored-issuer",
+    ],
+    [
+      "a custom issuer of identity tokens that the token may only read",
       identity("https://bao.example"),
       "stored-issuer forbidden-issuer",
     ],
   ] as const)
-    it(`finds ${ids || "nothing"} for ${title}`, async () =>
+    it(`reports ${ids || "nothing"} for ${title}`, async () =>
       assert.equal(Object.keys(await findAffectedMounts(serverWith(store), "t")).join(" "), ids));
 
   it("finds a mount in a nested namespace", async () => {
@@ -84,14 +88,14 @@ describe("findAffectedMounts", () => {
     });
   });
 
-  it("names three of many mounts, without their control characters", async () => {
+  it("counts thousands of affected mounts but names only three, without their control characters", async () => {
     const mounts = Array.from({ length: 5000 }, (_, n) => [`\u001b[2J${n}/`, { type: "transit" }] as const);
     const found = await findAffectedMounts(serverWith({ "sys/mounts": Object.fromEntries(mounts) }), "t");
     const { count, mounts: named } = found["transit-cache"]!;
     assert.deepEqual([count, named.length, named.join().includes("\u001b")], [5000, 3, false]);
   });
 
-  it("does not read each of thousands of roles", async () => {
+  it("reports a mount with thousands of AppRole roles as affected without reading each role", async () => {
     const requests: string[] = [];
     const store = method("approle", { "auth/m/role": { keys: Array(5000).fill("a") } });
     assert.ok("counted-uses" in (await findAffectedMounts(serverWith(store, requests), "t")));
@@ -99,6 +103,6 @@ describe("findAffectedMounts", () => {
   });
 
   for (const path of ["sys/mounts", "sys/namespaces"])
-    it(`does not take a failure of ${path} for a store without a transit mount`, () =>
+    it(`fails if the request for ${path} fails, instead of reporting no affected mounts`, () =>
       assert.rejects(findAffectedMounts(serverWith({ [path]: 400 }), "t"), /answered 400/));
 });
