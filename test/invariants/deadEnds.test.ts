@@ -1,5 +1,6 @@
-// A stage or a rollback fails or dies at any call, and then a pod may restart. Typing what `status` prints must get the
-// clients of the main Service served within three commands, with every acknowledged write, and must then finish the run.
+// A stage or a rollback fails or is killed at any call, and then a pod may restart. If the user types what
+// `status` prints, the main Service must serve its clients again within three commands, with every
+// acknowledged write. The same advice must then finish the run.
 import fc from "fast-check";
 import assert from "node:assert/strict";
 import { ALL_DEAD_ENDS } from "../scopes";
@@ -34,7 +35,9 @@ const moment = fc.record({
   repeats: fc.boolean(),
 });
 
-/** Returns each delivery with each way of unsealing. The kinds of StatefulSet take turns, except with `--all`. */
+/**
+ * Returns each delivery with each unseal method. The kinds of StatefulSet take turns, except with `--all`.
+ */
 function setups(): Setup[] {
   return SETUPS.delivery.flatMap((delivery, row) => {
     // Delivery external refuses the strategy RollingUpdate.
@@ -47,14 +50,14 @@ function setups(): Setup[] {
   });
 }
 
-describe("no state of a stage or a rollback is a dead end", function () {
+describe("after an interrupted stage or rollback, the commands that `status` prints restore the service and finish the run", function () {
   this.timeout(300_000);
 
   const runs = setups().flatMap((setup) => keysOf(RUNS).map((run): Run => ({ run, ...setup })));
   const moments = fc.sample(moment, { seed, numRuns: runs.length * MOMENTS, unbiased: true });
 
   for (const [index, run] of runs.entries())
-    it(`${run.run}: ${run.delivery}, ${run.unseal}, ${run.statefulSet}`, async () => {
+    it(`if run "${run.run}" fails at a random call (${run.delivery}, ${run.unseal}, ${run.statefulSet})`, async () => {
       const calls = await callsOf(run);
       for (const { kind, position, isAtWrite, ...afterwards } of moments.slice(
         index * MOMENTS,
@@ -83,9 +86,9 @@ describe("no state of a stage or a rollback is a dead end", function () {
       /^rollback-compare: /,
       "the pod",
     ],
-    ["the guard keeps the server down", "rollback before the stop", /^rollback-values: /, "the pod"],
+    ["the guard keeps the server from starting", "rollback before the stop", /^rollback-values: /, "the pod"],
     [
-      "the Service has to reach file storage again",
+      "the Service has to route to the server on file storage again",
       "rollback with a narrowed Service",
       /^rollback-begin: /,
       "none",
@@ -103,7 +106,7 @@ describe("no state of a stage or a rollback is a dead end", function () {
     ...(IS_ALL ? SETUPS.delivery : (["external"] as const)).map(
       (delivery) =>
         [
-          `the store outgrows the values that ${delivery} has applied`,
+          `the store outgrows the Raft values that delivery ${delivery} has applied`,
           "cutover",
           /^stop: create .*secrets$/,
           "none",
@@ -148,10 +151,11 @@ describe("no state of a stage or a rollback is a dead end", function () {
     });
 });
 
-describe("a cutover that gives up halfway is no dead end", function () {
+describe("after a cutover that gave up halfway, the commands that `status` prints restore the service and finish the run", function () {
   this.timeout(300_000);
 
-  // Each combination of a delivery and a kind of StatefulSet meets each obstacle. The ways of unsealing take turns.
+  // Each combination of a delivery and a kind of StatefulSet meets each obstacle. The unseal methods take
+  // turns.
   const all = keysOf(OBSTACLES).flatMap((obstacle, row) =>
     SETUPS.delivery.flatMap((delivery, column) =>
       SETUPS.statefulSet.flatMap((statefulSet, layer) => {
@@ -167,14 +171,14 @@ describe("a cutover that gives up halfway is no dead end", function () {
   const moments = fc.sample(moment, { seed, numRuns: cases.length * MOMENTS, unbiased: true });
 
   for (const [index, one] of cases.entries())
-    it(`${one.obstacle}: ${one.delivery}, ${one.unseal}, ${one.statefulSet}`, async () => {
+    it(`if the obstacle was "${one.obstacle}" (${one.delivery}, ${one.unseal}, ${one.statefulSet})`, async () => {
       const drawn = moments.slice(index * MOMENTS, (index + 1) * MOMENTS);
       for (const goesBack of IS_ALL ? [false, true] : [drawn[0]!.goesBack])
         await assertRecovers({ ...one, restart: drawn[0]!.restart, goesBack });
       const calls = [...(await callsOfRecovery(one, one.obstacle))];
       for (const { kind, position, isAtWrite, ...afterwards } of drawn) {
         const eligible = calls.filter(([, name]) => !isAtWrite || IS_WRITE.test(name));
-        // Two thirds of the second faults hit the last third of the calls, which is where the run takes its values back.
+        // Two thirds of the second faults hit the last third of the calls, where the run reverts its values.
         const from = position % 2 === 0 ? Math.floor((eligible.length * 2) / 3) : 0;
         const [call] = eligible[from + (Math.floor(position / 2) % (eligible.length - from))]!;
         await assertRecovers({ ...one, ...afterwards, fault: { kind, call } });

@@ -12,7 +12,7 @@ import { StepFixture, oneNode, raftValues, pausedOnRaft } from "../support/fixtu
 import { OLD_VALUES } from "../support/fixtures/rollbackFixture";
 import { scriptOf } from "../support/fixtures/stepFixtures";
 
-describe("a step of the cutover finds itself done once the data is on Raft (hazard F5)", () => {
+describe("once the data is on Raft, even without a journal (hazard F5), nothing is left to do for step", () => {
   for (const [step, id] of [
     [stop, "stop"],
     [carry, "carry"],
@@ -22,12 +22,12 @@ describe("a step of the cutover finds itself done once the data is on Raft (haza
   }
 });
 
-describe("a rollback with nothing to take back", () => {
+describe("in a rollback of a server that was never migrated,", () => {
   for (const { id, script } of planSteps(3).filter(({ stage }) => stage === "rollback")) {
-    it(`${id} changes nothing`, async () =>
+    it(`step ${id} finds nothing to do`, async () =>
       findsDone(await scriptOf(script), new StepFixture(id).release(OLD_VALUES).rendered("file")));
 
-    it(`${id} changes nothing where the store was lost before the move (carry restore from a file)`, async () => {
+    it(`step ${id} finds nothing to do even if the server is uninitialised, as before a restore from a file`, async () => {
       const fixture = new StepFixture(id).release(OLD_VALUES).rendered("file");
       Object.assign(fixture.servers["openbao-0"]!.seal, { initialized: false, sealed: true });
       await findsDone(await scriptOf(script), fixture);
@@ -35,8 +35,8 @@ describe("a rollback with nothing to take back", () => {
   }
 });
 
-describe("followers that come to a landed move of one node", () => {
-  /** The values ask for three, and three run: whoever applies the chart has started them. */
+describe("raising the replicas from one to three after stage land", () => {
+  /** The values ask for three replicas, and the tool that applies the chart has already started them. */
   async function grown(step: string, ...before: readonly (readonly [string, Record<string, unknown>])[]) {
     const one = oneNode(step);
     one.release(raftValues(3)).statefulSet(3);
@@ -47,7 +47,7 @@ describe("followers that come to a landed move of one node", () => {
     return { one, context: one.with({ replicas: 3 }) };
   }
 
-  it("are no reason to apply the chart beside Flux", async () => {
+  it("makes step apply-replicas run again, but it writes nothing, because Flux applies the chart", async () => {
     const { one, context } = await grown("apply-replicas", ["apply-replicas", { peers: [1] }]);
     assert.equal((await applyReplicas.observe(context)).state, "todo");
     await applyReplicas.act(context);
@@ -58,7 +58,7 @@ describe("followers that come to a landed move of one node", () => {
     [failoverDrill, { voters: 1 }],
     [restartNodes, { restarted: 1, outageSeconds: 4 }],
   ] as const)
-    it(`are new work for step ${step.id}, once`, async () => {
+    it(`makes step ${step.id} run again, once`, async () => {
       const { one, context } = await grown(step.id, [step.id, observed]);
       assert.equal((await step.observe(context)).state, "todo");
       await one.done(step.id, { voters: 3, restarted: 3 });
@@ -66,9 +66,9 @@ describe("followers that come to a landed move of one node", () => {
     });
 });
 
-describe("replicas that were raised after stage verify", () => {
+describe("raising the replicas from three to five after stage verify", () => {
   for (const step of [applyReplicas, services])
-    it(`are new work for step ${step.id}`, async () => {
+    it(`makes step ${step.id} run again, once`, async () => {
       const fixture = new StepFixture(step.id).release(raftValues(5), true).onRaft().statefulSet(5);
       await fixture.done(step.id, { peers: [1, 2, 3], replicas: 3 });
       const raised = fixture.with({ replicas: 5 });

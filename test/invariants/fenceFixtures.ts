@@ -40,10 +40,13 @@ import { CHART_REVISION } from "../../components/cluster/copyContainer";
 
 type Make = (fixture: StepFixture) => StepFixture | Promise<StepFixture>;
 
-/** Fixtures in which a step comes further than to the first call of a kind, which the rights need. */
+/**
+ * Fixtures in which a step gets to its later writes. The test of the permissions needs only the first call of
+ * each kind.
+ */
 const further: Readonly<Record<string, Make>> = {
   oneReplica: (fixture) => fixture.release(raftValues(1), true).rendered("file").carriedOver(),
-  /** Somebody started the old server after the carry. */
+  /** Somebody started the old server after step carry. */
   served: async (fixture) => {
     fixture.release(RAFT_VALUES, true).rendered("file").statefulSet(1, "rev-2");
     return (await fixture.done("carry", { generation: 0 })).done("flip");
@@ -79,7 +82,7 @@ const further: Readonly<Record<string, Make>> = {
     return fixture.done("compare-verify", { lost: 0, regressed: 0 });
   },
   beforeEnding: (fixture) => (fixture.context.input.step === "ending" ? fixture.done("resume") : fixture),
-  /** Landed, with a pod that has copied the data. */
+  /** The migration has landed, and openbao-0 is still the pod that copied the data. */
   copiedInPod: (fixture) => {
     if (fixture.context.input.step !== "hand-back") return fixture;
     fixture.kube.patch(`${PODS}/openbao-0`, { metadata: { annotations: { [CHART_REVISION]: "rev-2" } } });
@@ -97,12 +100,12 @@ const further: Readonly<Record<string, Make>> = {
     fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
     return fixture;
   },
-  /** The follower that joins is opened by two keys at once. */
+  /** The joining follower was unsealed twice at once. */
   joins: (fixture) => {
     fixture.kube.answer("text", /log$/, () => "core: vault is unsealed\n".repeat(2));
     return further["follows"]!(fixture);
   },
-  /** No node says that it leads. */
+  /** No node reports that it is the leader. */
   leaderless: (fixture) => {
     fixture.release(RAFT_VALUES, true).onRaft();
     Object.assign(fixture.servers["openbao-0"]!, { isLeader: false });
@@ -123,14 +126,14 @@ const further: Readonly<Record<string, Make>> = {
     const spec = { template: { spec: { containers: [] } } };
     fixture.kube.put(`${batch}/cronjobs/fill`, { spec: { jobTemplate: { spec } } });
     fixture.kube.put(`${batch}/jobs/seed`, { spec });
-    // An earlier run's, which failed.
+    // The Jobs of an earlier run have failed.
     const status = { conditions: [{ type: "Failed", status: "True" }] };
     for (const name of ["0-fill", "1-seed"])
       fixture.kube.put(`${batch}/jobs/openbao-reseed-${name}`, { status });
     for (const step of ["set-aside", "init", "restore"]) await fixture.done(step);
     return fixture;
   },
-  /** Resumed, by a Kustomization in which the count is written itself. */
+  /** The HelmRelease is applied by a Kustomization that sets the replica count in its own spec. */
   landedOwned: async (fixture) => {
     await LandedFixture.make(true, fixture);
     if (fixture.context.input.step !== "resume") return fixture;
@@ -192,7 +195,7 @@ const further: Readonly<Record<string, Make>> = {
     if (fixture.context.input.step === "resume") fixture.threeVoters();
     return fixture.done("land-git");
   },
-  /** Its Kustomization says the old values. */
+  /** The Kustomization applies the old values when it is resumed. */
   takesBack: async (fixture) => {
     await further["ownedPaused"]!(fixture);
     fixture.kube.onWrite(({ path, body }) => {
@@ -207,22 +210,22 @@ const further: Readonly<Record<string, Make>> = {
 
 const peers = () => [0, 1, 2].map((n) => peer(n));
 
-/** One arrangement for one run; `end` takes its files away. */
+/** The set-up for one run of a step. `end` removes its files. */
 export interface FenceFixture {
   readonly name: string;
-  /** It changes this process's PATH: no other of its kind may run beside it. */
+  /** Whether it changes this process's PATH, so that no other such fixture may run at the same time. */
   readonly alone?: boolean;
   make(): Promise<Made>;
 }
 
 interface Made {
   readonly context: AnyContext;
-  /** How often another program has acted. */
+  /** Returns how often another program, such as helm, has changed the cluster. */
   outside?(): number;
   end?(): void;
 }
 
-/** All fixtures of a step of that path. */
+/** Returns all fixtures for a step of this migration method. */
 export function fenceFixtures(step: string, method: Path): FenceFixture[] {
   const all: Record<string, Make> = {
     ...fixtures,
@@ -255,7 +258,7 @@ function byPodRestart(step: string): FenceFixture {
   return { name: "the pod copies the data", make };
 }
 
-/** The copy has lost the issuer of identity tokens, which the journal has. */
+/** The copy has lost the issuer of identity tokens, which the journal has recorded. */
 function withoutIssuer(step: "restore-issuer" | "rollback-issuer"): FenceFixture {
   const make = async () => {
     const fixture = new StepFixture(step).release(RAFT_VALUES, true).onRaft();
@@ -280,7 +283,7 @@ function ledByFollower(): FenceFixture {
   return { name: "a follower leads", make };
 }
 
-/** The writes cannot go back, so Raft is started again. */
+/** The writes cannot be copied back to file storage, so Raft is started again. */
 function notCarriedBack(): FenceFixture {
   return {
     name: "the writes cannot go back",
@@ -305,7 +308,10 @@ function failing(): FenceFixture {
   };
 }
 
-/** The store is fresh; or a run has begun with it; or the snapshot has gone with an earlier run's machine. */
+/**
+ * The store is fresh, or an interrupted run has initialised it, or the snapshot was lost with an earlier
+ * run's machine.
+ */
 const EMPTY = ["fresh", "begun", "lost"] as const;
 
 function emptyStore(step: "restore" | "init", state: (typeof EMPTY)[number]): FenceFixture {
@@ -320,7 +326,7 @@ function emptyStore(step: "restore" | "init", state: (typeof EMPTY)[number]): Fe
         await runPhases(await scriptOf(step), died).catch(() => undefined);
         empty.server.after.length = 0;
       }
-      // So long that a wrong key is given three times, and called wrong, also on a busy machine.
+      // The timeout is long enough for three attempts with a wrong key, even on a busy machine.
       return { context: bounded(empty.context, {}, 10) };
     },
   };
@@ -328,7 +334,9 @@ function emptyStore(step: "restore" | "init", state: (typeof EMPTY)[number]): Fe
 
 const BY_HELM = ["flip", "apply-replicas", "resume", "rollback-values"];
 
-/** Helm rests; or was killed in an upgrade of an earlier run; or ends one while the step waits for that. */
+/**
+ * Helm is idle, or was killed during an earlier run's upgrade, or finishes an upgrade while the step waits.
+ */
 const HELM = ["rests", "killed", "ends"] as const;
 
 function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
@@ -355,7 +363,7 @@ function byHelm(step: string, state: (typeof HELM)[number]): FenceFixture {
       if (state === "ends") {
         const { kube } = fixture;
         kube.answer("get", SECRETS, () => {
-          // Read twice, one straight after the other: the wait for its end.
+          // Two reads in a row mean that the step is waiting for the upgrade to end.
           if (kube.reads.at(-2) === SECRETS) fixture.has({ ...next, status: "deployed" });
           return undefined;
         });
@@ -381,7 +389,7 @@ function byArgoCd(step: string): FenceFixture {
   return { name: "Argo CD", make };
 }
 
-/** A stopped Raft store, of which a Job is to serve a copy. */
+/** A stopped Raft store. A Job will run a test server on a copy of it. */
 function copied(): FenceFixture {
   return {
     name: "copied",

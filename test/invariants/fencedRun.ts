@@ -10,20 +10,23 @@ import { APPLYING_ANNOTATION, PAUSED_ANNOTATION } from "../../components/release
 import { underLease } from "../../components/access/underLease";
 import { LeaseHeld } from "../../components/cluster/lease";
 
-/** What a run of one step showed of its fence. */
+/** How one run of a step checked its Lease before its writes. */
 export interface FencedRun {
   /** The checks of the Lease, each with the write before it. */
   readonly fences: string[];
-  /** Writes that cannot be taken back, in their order. */
+  /** The irreversible writes, in order. */
   readonly writes: string[];
-  /** Those that no look at the Lease in the step's own act stood before, or only one with a wait in between. */
+  /**
+   * The writes with no check of the Lease before them in the step's own `act`, or with a wait after that
+   * check.
+   */
   readonly unfenced: string[];
-  /** Those that came after the Lease was found lost. */
+  /** The writes that came after the Lease was found to be lost. */
   readonly afterLoss: string[];
   readonly error: unknown;
 }
 
-/** After so many looks a wait that nothing ends in a test's world is over. */
+/** A wait that nothing in the fixture ends is cut off after this many polls. */
 const LOOKS = 5;
 export const LOST = "lost the Lease";
 
@@ -36,9 +39,9 @@ interface Write {
 }
 
 /**
- * Runs the step to its end, or to that of a wait which nothing ends in this world.
- * @param lostFrom from this call of assertHeld on the Lease is another run's
- * @param outside how often another program, such as helm, has acted
+ * Runs the step until it ends, or until it waits for something that never happens in this fixture.
+ * @param lostFrom the number of the first call of assertHeld at which another run has the Lease
+ * @param outside returns how often another program, such as helm, has changed the cluster
  */
 export async function fencedRun(
   step: Step,
@@ -50,10 +53,10 @@ export async function fencedRun(
   const made = new Set<string>();
   let [acts, held, own, looks, lost] = [false, false, false, LOOKS, false];
   let seenOutside = outside();
-  /** Looks since the last write or look at the Lease. */
+  /** The number of polls since the last write or check of the Lease. */
   let all = 0;
 
-  /** @param inLook a key is given by the looks of a wait for it to open. */
+  /** @param inLook whether the write is part of a poll, as an unseal key is during the wait for the unseal */
   const write = (name: string, kind: Kind, inLook = false) => {
     if (kind === "none") return;
     if (lost) afterLoss!.push(name);
@@ -63,7 +66,7 @@ export async function fencedRun(
     const fresh = held || (inLook && looks < LOOKS);
     if (!fresh || (kind === "act" && acts && !own)) unfenced!.push(name);
   };
-  /** What was done by another program, such as helm, since the last event. */
+  /** Records what another program, such as helm, has done since the last event. */
   const settleOutside = () => {
     const now = outside();
     for (; seenOutside < now; seenOutside++) write("an act of another program", "act");
@@ -86,7 +89,7 @@ export async function fencedRun(
       return Promise.resolve();
     },
   };
-  /** Each look of `until` asks whether it may still wait. */
+  /** Each poll of `until` asks this signal whether it may go on waiting. */
   const signal = {
     throwIfAborted() {
       settleOutside();
@@ -104,14 +107,14 @@ export async function fencedRun(
   const bao = (pod: string): StreamingOpenBao =>
     watchedBao(context.bao(pod), (method, path) => {
       const unseals = path === "/v1/sys/unseal";
-      // A copy that a Job serves is of this run alone.
+      // A test server in a Job belongs to this run alone, so only requests to the real servers count.
       const asks = /^(PUT|POST|DELETE)$/.test(method) && !READS.test(path) && /^openbao-\d+$/.test(pod);
       write(`${method} ${path}`, asks ? "act" : "none", unseals);
     });
   const journal = new Journal(kube, context.input.namespace, context.lease.holder);
   const marked: Step = {
     ...step,
-    // The watch has tests of its own, and waits under a guard of its own, which would stand in for this one.
+    // The watch of the pause has its own tests. It would replace this run's abort signal with its own.
     needsPause: false,
     act: (ctx) => {
       if (!held) unfenced!.push("the act");
@@ -124,17 +127,18 @@ export async function fencedRun(
     runPhases(marked, underLease({ ...context, kube, bao, journal }, fence)),
   ).catch((caught: unknown) => (error = caught));
   settleOutside();
-  // What was not awaited would write into the next run.
+  // Lets calls that were not awaited finish, or they would write during the next run.
   await delay(0);
   return { fences: fences!, writes: writes!, unfenced: unfenced!, afterLoss: afterLoss!, error };
 }
 
-/** Questions that are asked with a body. */
+/** Requests that only read, although they have a body. */
 const READS = /\/(capabilities-self|(decrypt|datakey\/wrapped)\/[^/]+|lookup)$/;
 
 /**
- * What can be taken back, or is guarded by itself, needs no look at the Lease of its own: ConfigMaps (the journal and a
- * Job's files; the claim of the init has its precondition), a probe's pods, and a controller asked to look again.
+ * Writes that are reversible or have their own protection need no check of the Lease: ConfigMaps (the
+ * journal, a Job's files, and the claim to initialise, which has a precondition), probe pods, and requests
+ * that a controller reconciles.
  */
 function kindOf({ verb, path, body, query }: Write, made: ReadonlySet<string>): Kind {
   const name = (body as KubeObject | undefined)?.metadata?.name ?? path.split("/").at(-1) ?? "";
@@ -142,12 +146,13 @@ function kindOf({ verb, path, body, query }: Write, made: ReadonlySet<string>): 
   if (/^openbao-raft-probe-/.test(name)) return "none";
   if (/source\.toolkit\.fluxcd\.io|external-secrets\.io/.test(path)) return "none";
   if (JSON.stringify(body ?? {}).includes("argocd.argoproj.io/refresh")) return "none";
-  // Made once, never overwritten: of two runs' one wins, and both read it back.
+  // This Secret is never overwritten. If two runs create it, one wins, and both read that one back.
   if (verb === "create" && name === "openbao-raft-migration-inventory-key") return "none";
-  // Its own opening of the release, which it knows by its mark.
+  // The step suspends a release that it had resumed itself, as its annotation shows.
   if (verb === "mergePatch" && closesAgain(body)) return "none";
   if (verb !== "remove" || !path.includes("/jobs/")) return "act";
-  // Its own Job is removed also on the way out; once the Lease is lost, one of that name may be the other run's.
+  // A step also removes its own Job when it fails. Once the Lease is lost, a Job of that name may be the
+  // other run's.
   return made.has(path) ? "own cleanup" : "cleanup";
 }
 

@@ -9,10 +9,10 @@ import { refuses } from "../support/refuses";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { needs } from "../support/needs";
 
-needs("Linux").describe("a data volume that is full (hazard F33)", () => {
+needs("Linux").describe("a full or read-only data volume (hazard F33)", () => {
   let script: JobScript;
 
-  describe("or takes no change is told without an entry's name: those of KV v1 are plain", () => {
+  describe("is reported without the name of a storage entry, because those of KV v1 are not encrypted,", () => {
     const NAMED = "logical/m1/canary/_name";
     const says = (tool: string, where: string) =>
       `case "$*" in *${where}*) echo "${tool}: can't change '${NAMED}'" >&2; exit 1 ;; esac\n${REAL} exec ${tool} "$@"`;
@@ -22,20 +22,20 @@ needs("Linux").describe("a data volume that is full (hazard F33)", () => {
       assert.doesNotMatch(output, /canary/);
     };
 
-    it("by fileCopy.sh, which has no inode for a folder that came during the copy", () => {
+    it("by fileCopy.sh, if it has no inode left for a folder that appeared during the copy", () => {
       script = new JobScript("fileCopy.sh");
       script.put(NAMED, "{}");
-      // The first copy ends on the full volume, too.
+      // The first attempt to copy also fails on the full volume.
       told("no-space", "exit 1", {}, { fakes: { mkdir: says("mkdir", "canary"), cp: "exit 1" } });
     });
 
-    it("by fileCopy.sh, which finds the half copy of a killed run on a read-only volume", () => {
+    it("by fileCopy.sh, if it cannot remove the partial copy of a killed run from a read-only volume", () => {
       script = new JobScript("fileCopy.sh");
       told("read-only", "exit 1", {}, { fakes: { rm: says("rm", "backup.partial") } });
     });
 
     for (const where of ["canary", "core/leader", "backup.partial"])
-      it(`by cleanup.sh, on a read-only volume: ${where}`, () => {
+      it(`by cleanup.sh, if it cannot remove a path with "${where}" from a read-only volume`, () => {
         script = new JobScript("cleanup.sh");
         script.put(NAMED, "{}");
         const before = Object.assign(new JobScript("carry.sh"), { data: script.data });
@@ -56,6 +56,6 @@ needs("Linux").describe("the steps on a full data volume (hazard F33)", () => {
       /read-only\. Enlarge it.*Nothing was moved.*To stay on Raft/s,
     ],
   ] as readonly [Step, () => StepFixture, RegExp][])
-    it(`${step.id} says what to do`, () =>
+    it(`step ${step.id} refuses, reports the free space and says what to do`, () =>
       refuses(jobsEnd(fixture(), 24, { freeKiB: 5 }).run(step), "F33", says, /"freeKiB":5/));
 });

@@ -8,7 +8,7 @@ const THIS = { MIGRATION: "this-migration" };
 interface KilledScript {
   readonly name: string;
   readonly script: () => JobScript;
-  /** Makes the volume as the Job finds it. @default the file storage alone */
+  /** Prepares the volume that the Job finds. @default only the file storage */
   readonly volume?: () => JobScript;
 }
 
@@ -25,7 +25,7 @@ const SCRIPTS: readonly KilledScript[] = [
   },
   { name: "setOldRaftAside.sh", script: oldRaft },
   ...["", "t1"].map((ASIDE) => ({
-    name: `wipeFresh.sh (${ASIDE === "" ? "this migration's own store" : "a store that may be somebody's"})`,
+    name: `wipeFresh.sh (${ASIDE === "" ? "this migration's own store" : "a store that may be somebody else's"})`,
     script: () => new JobScript("wipeFresh.sh", {}, { ...THIS, ASIDE }),
     volume: () => withRaft(done(oldRaft())),
   })),
@@ -47,9 +47,9 @@ needs("Linux").describe(
   "a Job that is killed before and after each change that its script makes to the volume (F2, F16, F17)",
   () => {
     for (const { name, script: make, volume } of SCRIPTS)
-      it(`leaves ${name} a volume on which it ends as if it had not been killed`, () => {
+      it(`leaves a volume on which a second run of ${name} produces the same files as an uninterrupted run`, () => {
         const first = (volume ?? make)();
-        // The script's marks name the volume by its path, which is the same each time.
+        // The script's marker files contain the volume's path, so each run must use the same path.
         const script = Object.assign(make(), { data: first.data });
         const clean = keepStates(script, COPYING_BAO);
         assert.equal(clean.code, 0, clean.output);

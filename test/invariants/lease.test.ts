@@ -7,7 +7,10 @@ import { fenceFixtures, type FenceFixture } from "./fenceFixtures";
 import type { Path } from "../support/fixtures/obeyedFixture";
 import { scriptOf } from "../support/fixtures/stepFixtures";
 
-/** What they write is in Git, on this machine, on the nodes, or of a probe's own pods; or it comes after a snapshot, which only a real server gives. */
+/**
+ * These steps write only to Git, this machine, the nodes or a probe's own pods, or only after a snapshot,
+ * which needs a real server.
+ */
 const ELSEWHERE = [
   "backup-file",
   "snapshot-drill",
@@ -30,25 +33,25 @@ const ONLY_LOOK = [
   "snapshot",
 ];
 
-/** Each step of any path once, with the paths that have it. */
+/** Each step once, with the migration methods that have it. */
 const steps = new Map<string, { record: StepRecord; paths: Path[] }>();
 for (const method of Object.values(MIGRATION_METHODS)) {
   for (const record of planSteps(3, method)) {
-    // Its steps are tested with the real OpenBao, in test/contract.
+    // The steps of stage harden are tested with the real OpenBao, in test/contract.
     if (record.stage === "harden") continue;
     const known = steps.get(record.id) ?? { record, paths: [] };
-    // What migrate has, too, before and after these stages is the same on each path.
+    // Outside the stages backup and cutover, a step behaves the same with every migration method.
     if (known.paths.includes(MIGRATION_METHODS.migrate) && !["backup", "cutover"].includes(record.stage))
       continue;
     steps.set(record.id, { ...known, paths: [...known.paths, method] });
   }
 }
 
-describe("a step that has lost its Lease to another run (F9, F10)", () => {
+describe("the protection against two runs at once (F9, F10):", () => {
   const writes = new Map<string, number>();
 
   for (const [id, { record, paths }] of steps) {
-    it(`step ${id} writes nothing once its Lease is lost (F9)`, async () => {
+    it(`step ${id} checks its Lease right before each write, and writes nothing once the Lease is lost (F9)`, async () => {
       const step = await scriptOf(record.script);
       let last: Promise<unknown> = Promise.resolve();
       const run = (fixture: FenceFixture, lostFrom?: number): Promise<FencedRun> => {
@@ -63,7 +66,8 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
       };
       const all = paths.flatMap((method) => fenceFixtures(id, method));
       const runs = await Promise.all(all.map(async (fixture) => ({ fixture, held: await run(fixture) })));
-      // One of each kind: the others would lose the Lease in the same places.
+      // Runs with the same checks and writes would lose the Lease in the same places, so one of them is
+      // enough.
       const different = new Map(runs.map((one) => [[...one.held.fences, ...one.held.writes].join(), one]));
       for (const { fixture, held } of runs) {
         writes.set(id, (writes.get(id) ?? 0) + held.writes.length);
@@ -92,7 +96,7 @@ describe("a step that has lost its Lease to another run (F9, F10)", () => {
     });
   }
 
-  it("was about to write in each step, but for those that only look, ask, or write elsewhere", () => {
+  it("the tests' fixtures make every step write, except the steps that are listed as only reading or as writing elsewhere", () => {
     const silent = [...steps.keys()].filter((id) => writes.get(id) === 0);
     assert.deepEqual(silent.sort(), [...ELSEWHERE, ...ONLY_LOOK].sort());
   });

@@ -7,7 +7,7 @@ import { PODS, pausedOnRaft } from "../support/fixtures/stepContext";
 import { intercepted } from "../support/fakes/fakeOpenBao";
 import { simulateTime } from "../support/simulatedTime";
 
-describe("two of three nodes that are lost after the cutover (F43)", () => {
+describe("if two of three nodes are lost after the cutover (F43),", () => {
   simulateTime();
 
   for (const [step, id, says] of [
@@ -15,9 +15,9 @@ describe("two of three nodes that are lost after the cutover (F43)", () => {
     [failoverDrill, "failover-drill", /no pod reports that it is the active node/],
     [services, "services", /openbao-[12] to answer a read.*connection refused/],
   ] as const)
-    it(`hold step ${id} by name; no peer, pod or volume is taken away, and no server is told anything`, async () => {
+    it(`step ${id} fails with what it waited for, and changes nothing in Kubernetes or OpenBao`, async () => {
       const fixture = pausedOnRaft(id).statefulSet(3);
-      // The third is there still, and leads nothing.
+      // openbao-0 still runs, but cannot become the leader.
       Object.assign(fixture.servers["openbao-0"]!, { isLeader: false, health: 429 });
       for (const pod of ["openbao-1", "openbao-2"])
         fixture.kube.put(`${PODS}/${pod}`, { spec: { nodeName: "lost" }, status: { phase: "Running" } });

@@ -9,7 +9,10 @@ import { jobsEnd } from "../support/jobsEnd";
 
 const DB = { namespace: "apps", name: "db" };
 
-/** The write to `path` has its effect, and its reply is lost: the step ends, and runs again. @returns the second result */
+/**
+ * Lets the write to `path` take effect but loses its reply, and then runs the step again. Returns the second
+ * result.
+ */
 async function afterLostReply(step: Step, fixture: StepFixture, path: string): Promise<string> {
   let lost = false;
   fixture.kube.onWrite((write) => {
@@ -21,8 +24,8 @@ async function afterLostReply(step: Step, fixture: StepFixture, path: string): P
   return (await fixture.run(step)).result;
 }
 
-describe("a step whose write had its effect, and lost its reply, ends well when it runs again (F13)", () => {
-  it("stop: the server is stopped once", async () => {
+describe("when a step runs again after its write took effect but the reply was lost (F13),", () => {
+  it("step stop finds nothing to do, and does not scale down a second time", async () => {
     const fixture = await new StepFixture("stop").release({}, true).rendered("raft").provenKey();
     await (await fixture.done("file-copy")).tried();
     fixture.kube.onWrite(({ path }) => void (path === SCALE && fixture.stopped()));
@@ -30,7 +33,7 @@ describe("a step whose write had its effect, and lost its reply, ends well when 
     assert.equal(fixture.kube.writesTo(SCALE).length, 1);
   });
 
-  it("carry: the Job that was made gives way to the next one, and there is one (F7)", async () => {
+  it("step carry replaces the Job of the first run, so that only one exists, and succeeds (F7)", async () => {
     const fixture = jobsEnd(new StepFixture("carry").release({}, true).stopped(), 0, {
       entries: 5,
     });
@@ -39,7 +42,7 @@ describe("a step whose write had its effect, and lost its reply, ends well when 
     assert.equal((await fixture.context.journal.done("carry"))?.observed["entries"], 5);
   });
 
-  it("external-secrets: the ExternalSecret is asked once more, and read", async () => {
+  it("step external-secrets requests another refresh of the ExternalSecret, and succeeds", async () => {
     const path = "/apis/external-secrets.io/v1/namespaces/apps/externalsecrets/db";
     const fixture = new StepFixture("external-secrets");
     Object.assign(fixture.context.input, { externalSecrets: [DB] });

@@ -10,35 +10,35 @@ import { runPhases } from "../../components/steps/runStep";
 import { scriptOf } from "../support/fixtures/stepFixtures";
 import { StepFixture, RAFT_VALUES, RELEASE } from "../support/fixtures/stepContext";
 
-/** Steps of the stages in which the pause holds that do without it, each with the reason. */
+/** The steps that do not require the pause although their stage does, each with the reason. */
 const WITHOUT: Readonly<Record<string, string>> = {
-  pause: "makes it",
-  cutoverInventory: "reads, before the stop",
-  restoredInventory: "reads",
-  reseededInventory: "reads",
-  keyProof: "reads, before the stop",
-  gitKeys: "writes into Git alone",
-  reseedCheck: "reads, and copies Jobs that never run, before the stop",
-  trial: "works on a copy, before the stop",
-  compareCutover: "reads",
-  compareVerify: "reads",
-  compareRestarted: "reads",
-  externalSecrets: "annotates what Flux does not apply by the HelmRelease",
-  services: "reads, and tries the audit volumes",
-  snapshotDrill: "reads, and works on a copy",
-  fenceFileStorage: "also runs for a move that has landed",
+  pause: "begins the pause",
+  cutoverInventory: "only reads, before the server is stopped",
+  restoredInventory: "only reads",
+  reseededInventory: "only reads",
+  keyProof: "only reads, before the server is stopped",
+  gitKeys: "only writes to Git",
+  reseedCheck: "only reads and makes suspended copies of Jobs, before the server is stopped",
+  trial: "works on a copy, before the server is stopped",
+  compareCutover: "only reads",
+  compareVerify: "only reads",
+  compareRestarted: "only reads",
+  externalSecrets: "only annotates objects that are not part of the release",
+  services: "only reads, and tests the audit volumes",
+  snapshotDrill: "only reads, and works on a copy",
+  fenceFileStorage: "also runs for a migration that has landed",
   restoreIssuer: "writes only through OpenBao's API, and clients cannot wait for that",
-  rollbackBegin: "makes it anew",
-  rollbackKey: "reads, before the stop",
-  rollbackInventory: "reads",
+  rollbackBegin: "begins the pause again",
+  rollbackKey: "only reads, before the server is stopped",
+  rollbackInventory: "only reads",
   rollbackTrial: "works on a copy",
-  rollbackCompare: "reads",
-  rollbackResume: "ends it",
-  rollbackFlux: "ends it, where that had to wait",
-  rollbackSetAside: "comes after it, on volumes that no pod has",
+  rollbackCompare: "only reads",
+  rollbackResume: "ends the pause",
+  rollbackFlux: "ends a pause that had to wait for Git",
+  rollbackSetAside: "runs after the pause, on volumes that no pod uses",
 };
 
-describe("the steps of the stages in which the pause holds (hazard F53)", () => {
+describe("in the stages during which the deployment tool must stay paused (hazard F53),", () => {
   const STAGES = ["cutover", "replicas", "verify", "rollback"];
   const scripts = new Set(
     Object.values(MIGRATION_METHODS)
@@ -48,12 +48,12 @@ describe("the steps of the stages in which the pause holds (hazard F53)", () => 
   );
 
   for (const script of scripts) {
-    it(`${script} ${script in WITHOUT ? `needs no pause: it ${WITHOUT[script]}` : "is watched"}`, async () => {
+    it(`step ${script} ${script in WITHOUT ? `does not require the pause, because it ${WITHOUT[script]}` : "requires the pause"}`, async () => {
       assert.equal((await scriptOf(script)).needsPause ?? false, !(script in WITHOUT));
     });
   }
 
-  it("are all that is named here", () => {
+  it("every step that is listed as not requiring the pause exists in the plan", () => {
     assert.deepEqual(
       Object.keys(WITHOUT).filter((script) => !scripts.has(script)),
       [],
@@ -61,9 +61,9 @@ describe("the steps of the stages in which the pause holds (hazard F53)", () => 
   });
 });
 
-describe("steps between the stop and the new store hold when somebody resumes Flux (F53)", () => {
+describe("if somebody resumes Flux between the stop of the old server and the start of the new store (F53),", () => {
   for (const step of [setAside, finalSnapshot, restore, init] as readonly Step[]) {
-    it(`${step.id} does not act`, async () => {
+    it(`step ${step.id} refuses before it acts`, async () => {
       const fixture = new StepFixture(step.id).release(RAFT_VALUES, true).stopped();
       await fixture.done("final-snapshot", { file: "/nowhere/source.snap" });
       fixture.kube.put(RELEASE, {

@@ -30,12 +30,12 @@ const COMMON = [
   ...fluxFacts.permissions,
 ];
 
-/** What the gate asks for until a stage. */
+/** Returns the permissions that the gate checks for a run up to this stage. */
 function named(stage: Parameters<typeof reaches>[0]): Set<string> {
   return new Set(COMMON.filter((permission) => reaches(stage, permission.stage)).map(permissionName));
 }
 
-/** What the fakes do not reach, each with its user. */
+/** The permissions that no step uses with these fakes, each with the code that does use it. */
 const ELSEWHERE = [
   ...["create", "get", "update"].map((verb) => `${verb} leases.coordination.k8s.io`), // withLease, around every step
   ...["create", "patch"].map((verb) => `${verb} networkpolicies.networking.k8s.io`), // Pulumi's own resource
@@ -45,27 +45,30 @@ const ELSEWHERE = [
   "list poddisruptionbudgets.policy", // applyReplicas, once all nodes are voters
 ].sort();
 
-/** Each server for which a step has asked. */
+/** Each server to which a step has connected. */
 const spokenTo = new Set<string>();
 
 function isStage(stage: string): stage is Stage {
   return (STAGES as readonly string[]).includes(stage);
 }
 
-/** As the gate asks: the way back for what the cutover uses, the clean-up for all, since it comes after every stage. */
+/**
+ * The gate checks the cutover's permissions for a rollback, and all permissions for the cleanup, which comes
+ * last.
+ */
 function askedUpTo(stage: PlanStage): Stage {
   if (isStage(stage)) return stage;
   return stage === "rollback" ? ROLLBACK_PERMISSIONS_STAGE : "harden";
 }
 
-describe("the rights that the gate asks for (F59)", () => {
+describe("the Kubernetes permissions that the gate checks (F59)", () => {
   const all = new Set<string>();
   const byReseed = new Set<string>();
   const ofMigrate = planSteps(3).map(({ id }) => id);
 
-  // Those of another tool than Flux have rights of their own (externalDelivery.test.ts).
+  // The steps of delivery external have their own permissions (externalDelivery.test.ts).
   for (const record of planSteps(3).filter(({ needs }) => needs !== "delivery external")) {
-    it(`hold what step ${record.id} uses`, async () => {
+    it(`include all that step ${record.id} uses`, async () => {
       const step = await scriptOf(record.script);
       const used = new Set<string>();
       for (const make of Object.values(fixtures)) {
@@ -83,7 +86,7 @@ describe("the rights that the gate asks for (F59)", () => {
       (one) => ["backup", "cutover"].includes(one.stage) || !ofMigrate.includes(one.id),
     );
     for (const record of steps) {
-      it(`hold what step ${record.id} uses with carry ${method.name}`, async () => {
+      it(`include all that step ${record.id} uses with migration method ${method.name}`, async () => {
         const used = new Set<string>();
         for (const make of [...Object.values(fixtures), ...Object.values(carryFixtures)]) {
           const fixture = await make(new StepFixture(record.id));
@@ -102,12 +105,12 @@ describe("the rights that the gate asks for (F59)", () => {
     }
   }
 
-  it("are used by a step each, or named as used elsewhere", () => {
+  it("are each used by a step, or listed as used elsewhere", () => {
     const asked = [...new Set(COMMON.map(permissionName))];
     assert.deepEqual(asked.filter((permission) => !all.has(permission)).sort(), ELSEWHERE);
   });
 
-  it("above that are used by a step of a reseed each, and are not in the others' already", () => {
+  it("include extra ones for a reseed, each of which a reseed step uses and the common list lacks", () => {
     const common = new Set(COMMON.map(permissionName));
     assert.deepEqual(
       RESEED_PERMISSIONS.map(permissionName).filter(
@@ -118,8 +121,8 @@ describe("the rights that the gate asks for (F59)", () => {
   });
 });
 
-describe("the servers that the steps above speak to (F50)", () => {
-  it("are pods by their own names: a Service would pick any of them, sealed, empty or not the leader", () => {
+describe("the OpenBao servers to which the steps connect (F50)", () => {
+  it("are always named pods, and never a Service, which could pick a sealed, empty or standby server", () => {
     assert.ok(spokenTo.has("openbao-0") && spokenTo.has("openbao-2"));
     assert.deepEqual(
       [...spokenTo].filter((name) => !/^openbao-[012]$/.test(name)),
@@ -128,7 +131,10 @@ describe("the servers that the steps above speak to (F50)", () => {
   });
 });
 
-/** Runs the step as far as it comes in a moment: only its calls count here, so no wait is waited out. */
+/**
+ * Runs the step until it makes no new kind of call, and returns the permissions that it used. Waits are cut
+ * short.
+ */
 async function permissionsOf(
   fixture: StepFixture,
   step: Step,
@@ -154,10 +160,13 @@ async function permissionsOf(
   return used;
 }
 
-/** What a step does besides asking: git runs, files are read. On a busy machine that takes longer than four turns. */
+/**
+ * Node's resources while a step runs git or reads files. On a busy machine, that takes longer than four
+ * polls.
+ */
 const AT_WORK = ["ProcessWrap", "FSReqPromise", "FSReqCallback"];
 
-/** Ends when for four turns no right came that was not seen before: a step that waits then asks the same again. */
+/** Returns once four polls in a row saw no new permission, which means that the step is only waiting. */
 async function nothingNew(used: ReadonlySet<string>): Promise<void> {
   let size = -1;
   const end = Date.now() + 10_000;

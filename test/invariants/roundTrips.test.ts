@@ -39,7 +39,7 @@ async function roundTripsOf(step: Step, isOutage = false): Promise<number> {
   return trips.count;
 }
 
-describe("the number of sequential round trips", () => {
+describe("the number of sequential network round trips", () => {
   it("is 9 for a step that does nothing, and 2 more if the release must stay paused", async () => {
     assert.equal(await roundTripsOf(idle), 9);
     assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 11);

@@ -34,7 +34,7 @@ const COMMANDS = {
   snapshot: () => snapshotCommand.run(["prod", "saved.snap"]),
 };
 
-describe("a key or token goes to no stranger", () => {
+describe("to keep keys and tokens from reaching the wrong cluster or pod,", () => {
   restoreConnections();
   keepEnvironment("PATH");
   let cluster: OperatedCluster;
@@ -57,7 +57,10 @@ describe("a key or token goes to no stranger", () => {
       ...LANDED,
     );
 
-  /** @param lastUid the namespace of the stack's last update. Without it, Pulumi cannot be asked */
+  /**
+   * @param lastUid the uid of the namespace in the stack's last update. Without it, the `pulumi` command
+   * fails
+   */
   async function run(command: () => Promise<number>, values: object = {}, lastUid?: string) {
     const folder = tempFolder("project");
     const config = Object.entries({ stage: "land", keyFile, ...values }).map(([key, value]) => [
@@ -88,11 +91,11 @@ describe("a key or token goes to no stranger", () => {
 
   for (const [name, command] of Object.entries(COMMANDS))
     for (const [record, values, lastUid] of [
-      ["the config", { namespaceUid: "elsewhere" }, "here"],
-      ["the state of release 1.1.0", {}, "elsewhere"],
+      ["the namespace uid in the config", { namespaceUid: "elsewhere" }, "here"],
+      ["the namespace uid in a stack state of release 1.1.0", {}, "elsewhere"],
       ["the key's fingerprint", {}, undefined],
     ] as const)
-      it(`${name} refuses another cluster of the same names, by ${record}`, async () => {
+      it(`the command ${name} refuses another cluster with the same names, which it recognises by ${record}`, async () => {
         tested("a7".repeat(32));
         const { code, screen } = await run(command, values, lastUid);
         assert.deepEqual([code, told(), changes()], [10, [], []], screen);
@@ -100,28 +103,30 @@ describe("a key or token goes to no stranger", () => {
       });
 
   for (const [record, unseal] of Object.entries({
-    "the config, as after a restore": () => run(COMMANDS.unseal, { namespaceUid: "here" }, "elsewhere"),
-    "the state": () => run(COMMANDS.unseal, {}, "here"),
+    "the uid in the config, even if the stack's state has another, as after a restore": () =>
+      run(COMMANDS.unseal, { namespaceUid: "here" }, "elsewhere"),
+    "the uid in the stack's state": () => run(COMMANDS.unseal, {}, "here"),
     "the key's fingerprint": () => (tested(UNSEAL_KEY), run(COMMANDS.unseal)),
-    "a key that is in that namespace": () => run(COMMANDS.unseal, { keyFile: undefined, tokenFile: keyFile }),
+    "the key being stored in that namespace": () =>
+      run(COMMANDS.unseal, { keyFile: undefined, tokenFile: keyFile }),
   }))
-    it(`unseal knows the stack's cluster by ${record}`, async () => {
+    it(`the command unseal sends the key if it recognises the stack's cluster by ${record}`, async () => {
       const { code, screen } = await unseal();
       assert.deepEqual([code, told()], [0, ["openbao-2"]], screen);
     });
 
-  it("unseal does not advise overwriting a key that the server rejects", async () => {
+  it("the command unseal does not advise overwriting a key that the server rejects", async () => {
     cluster.rejecting = [2];
     const { screen } = await run(COMMANDS.unseal, { namespaceUid: "here" });
     assert.match(screen, /Do not overwrite that key.* in a new file/);
   });
 
-  it("restart keeps a token file from a cluster of which nothing is known", async () => {
+  it("the command restart does not send the token from tokenFile to a cluster that it cannot identify", async () => {
     const { code } = await run(COMMANDS.restart, { keyFile: undefined, tokenFile: keyFileWith(ROOT_TOKEN) });
     assert.deepEqual([code, told()], [10, []]);
   });
 
-  it("status sends no key holder to another cluster", async () => {
+  it("the command status does not tell key holders to unseal if the namespace uid shows another cluster", async () => {
     cluster.setSealed(0, true);
     const status = (namespaceUid: string) =>
       run(() => statusCommand.run(["prod"]), { namespaceUid, keyFile: undefined, unseal: "people" });
@@ -134,12 +139,24 @@ describe("a key or token goes to no stranger", () => {
   const forbidNamespace = () => cluster.fixture.kube.fail("get", new RegExp(`^${NS}$`), 403);
 
   for (const [record, namespaceUid, lastUid, exitCode, advice] of [
-    ["the state names this namespace", undefined, "here", 12, /operator unseal/],
-    ["the state names another", undefined, "elsewhere", 1, /^(?!.*operator unseal).*uid elsewhere/],
-    ["nothing names one", undefined, undefined, 12, /^(?!.*operator unseal).*namespaceUid: "here"/],
-    ["it may not read the namespace", "here", undefined, 12, /^(?!.*operator unseal).*create role /],
+    ["the stack's state names this namespace", undefined, "here", 12, /operator unseal/],
+    [
+      "the stack's state names another namespace",
+      undefined,
+      "elsewhere",
+      1,
+      /^(?!.*operator unseal).*uid elsewhere/,
+    ],
+    [
+      "neither the config nor the state names a namespace uid",
+      undefined,
+      undefined,
+      12,
+      /^(?!.*operator unseal).*namespaceUid: "here"/,
+    ],
+    ["the user may not read the namespace", "here", undefined, 12, /^(?!.*operator unseal).*create role /],
   ] as const)
-    it(`status directs key holders only with a proof: ${record}`, async () => {
+    it(`the command status tells key holders to unseal only in an identified cluster (case: ${record})`, async () => {
       cluster.setSealed(0, true);
       if (namespaceUid !== undefined) forbidNamespace();
       const values = { namespaceUid, keyFile: undefined, unseal: "people" };
@@ -148,11 +165,11 @@ describe("a key or token goes to no stranger", () => {
       assert.equal(code, exitCode);
     });
 
-  it("unseal has a way out that needs no backend", async () => {
+  it("the command unseal shows the config line that identifies the cluster if Pulumi's backend is unreachable", async () => {
     assert.match((await run(COMMANDS.unseal)).screen, /config file: openbao-migration:namespaceUid: "here"/);
   });
 
-  it("unseal has a way out for a user who may not read the namespace", async () => {
+  it("the command unseal refuses if the user may not read the namespace, and shows how to get that permission or unseal by hand", async () => {
     forbidNamespace();
     const { code, screen } = await run(COMMANDS.unseal, { namespaceUid: "here" });
     assert.deepEqual([code, told()], [10, []]);
@@ -165,7 +182,7 @@ describe("a key or token goes to no stranger", () => {
     [undefined, "here", "PASS", ["openbao-0"]],
     [undefined, undefined, "PASS", ["openbao-0"]],
   ] as const)
-    it(`the gate of stage verify sends the token to [${pods.join()}] (config: ${namespaceUid}, state: ${lastUid})`, async () => {
+    it(`the gate sends the token to the pods [${pods.join()}] of namespace uid "here" (uid in the config: ${namespaceUid}, in the state: ${lastUid})`, async () => {
       const target = { context: "x", namespace: "openbao", namespaceUid: lastUid };
       await pulumi.runtime.setMocks(
         {
@@ -187,7 +204,7 @@ describe("a key or token goes to no stranger", () => {
       );
     });
 
-  it("the gate's client cannot write to OpenBao", async () => {
+  it("the gate's OpenBao client refuses a write request, and sends no token with it", async () => {
     const write = withLiveAccess(configOf({ namespaceUid: "here" }), async ({ provenServer }) =>
       (await provenServer("openbao-0")).request("PUT", "/v1/sys/step-down", { token: ROOT_TOKEN }),
     );
@@ -212,7 +229,7 @@ describe("a key or token goes to no stranger", () => {
     ["snapshot", COMMANDS.snapshot, ["openbao-0"]],
     ["stage verify", restartInStageVerify, ["openbao-2"]],
   ] as const)
-    it(`${name} tells a pod with the servers' labels nothing`, async () => {
+    it(`${name} sends no key or token to a stray pod that only has the servers' labels`, async () => {
       const { kube, servers } = cluster.journal(
         ["pause", "done"],
         ["unseal-0", "done"],
@@ -245,7 +262,7 @@ describe("a key or token goes to no stranger", () => {
     assert.deepEqual(changes(), []);
   });
 
-  it("restart leaves a pod with the servers' labels alone, and replaces them once it has lost those", async () => {
+  it("the command restart refuses while a stray pod has the servers' labels, and restarts only the servers once it has lost them", async () => {
     const { kube } = cluster.setSealed(2, false).apply("2.4.0").fixture;
     tested(UNSEAL_KEY);
     kube.put(`${NS}/pods/debug-copy`, kube.peek(podPath(1))!);

@@ -32,9 +32,9 @@ const sharesOf = (key: string) => ({ keyFile: keyFileWith(keyShares(key, [9, 8])
 
 /** What the first operator has recorded about the key, and the colleague's settings. */
 const HANDOVERS: Readonly<Record<string, readonly [object, () => object]>> = {
-  "other shares of the key": [STORED, () => sharesOf(UNSEAL_KEY)],
-  "key holders after a key file": [STORED, () => ({ unseal: "people" })],
-  "a key file after key holders": [{ opener: "people" }, () => sharesOf(UNSEAL_KEY)],
+  "other key shares of the same key": [STORED, () => sharesOf(UNSEAL_KEY)],
+  "key holders where the first operator had a key file": [STORED, () => ({ unseal: "people" })],
+  "a key file where the first operator had key holders": [{ opener: "people" }, () => sharesOf(UNSEAL_KEY)],
   "auto-unseal": [AUTO, () => ({})],
 };
 
@@ -50,10 +50,13 @@ const STATES: Readonly<Record<string, (fixture: GateFixture) => unknown>> = {
       isLeader: false,
       seal: { ...servers["openbao-0"]!.seal, sealed: true },
     }),
-  "the cluster has finished alone": () => undefined,
+  "the cluster has finished the cutover by itself": () => undefined,
 };
 
-/** A production server without a key Secret. It serves on Raft, and the journal ends with "act" of step stop. */
+/**
+ * A production server without a key Secret. It runs on Raft, and the journal ends with the entry "act" of
+ * step stop.
+ */
 function interrupted(proof: object, later: Entries = []): GateFixture {
   const fixture = inProduction(openPolicy(standaloneFixture()), { fault: "there is no evidence" });
   const annotations = {
@@ -71,7 +74,7 @@ function interrupted(proof: object, later: Entries = []): GateFixture {
   return withJournal(fixture, [...done, ["stop", "act"], ...later]);
 }
 
-/** Returns the findings if they block the run, and otherwise an empty text. */
+/** Returns the findings if they block the run, and otherwise an empty string. */
 async function refusal(fixture: GateFixture, settings: object): Promise<string> {
   const files = {
     git: { checkout: MISSING_FILE, helmRelease: "release.yaml" },
@@ -81,10 +84,10 @@ async function refusal(fixture: GateFixture, settings: object): Promise<string> 
   return blocks(report) ? `blocked: ${findingLines(report).join("\n")}` : "";
 }
 
-describe("the gate lets a colleague without a token, evidence or files end an outage", () => {
+describe("the gate, when a colleague without a token, rehearsal evidence or files takes over during an outage,", () => {
   for (const [handover, [proof, key]] of Object.entries(HANDOVERS)) {
     for (const [state, reach] of Object.entries(STATES))
-      it(`with ${handover}, if ${state}`, async () => {
+      it(`allows the cutover or a rollback with ${handover}, if ${state}`, async () => {
         const fixture = interrupted(proof);
         reach(fixture);
         for (const rollback of [false, true, "keep-writes"])
@@ -92,7 +95,7 @@ describe("the gate lets a colleague without a token, evidence or files end an ou
             assert.equal(await refusal(fixture, { rollback, ...key(), ...token() }), "");
       });
 
-    it(`with ${handover}, if a rollback has stopped the server`, async () => {
+    it(`allows a rollback that has stopped the server to continue with ${handover}`, async () => {
       const fixture = interrupted(proof, [
         ["unseal-0", "done"],
         ["rollback-begin", "act"],
@@ -104,7 +107,7 @@ describe("the gate lets a colleague without a token, evidence or files end an ou
     });
   }
 
-  it("offers key holders if the key file or the key Secret is missing", async () => {
+  it("suggests unsealing by key holders if the key file or the key Secret is missing", async () => {
     const fixture = interrupted(STORED);
     stop(fixture);
     assert.match(await refusal(fixture, { keyFile: MISSING_FILE }), /config rm .*keyFile.*\n.*unseal.people/);
@@ -113,13 +116,13 @@ describe("the gate lets a colleague without a token, evidence or files end an ou
     assert.doesNotMatch(text, /tokenFile/);
   });
 
-  it("refuses the shares of another key before a rollback stops the server", async () =>
+  it("refuses key shares of another key before a rollback stops the server", async () =>
     assert.match(
       await refusal(interrupted(STORED), { rollback: true, ...sharesOf("aa".repeat(32)) }),
       /rollback-key/,
     ));
 
-  it("asks for a token, and not for a key Secret, in a run that goes further", async () => {
+  it("asks for a token, and not for a key Secret, if the run goes beyond the end of the outage", async () => {
     for (const text of [
       await refusal(interrupted(AUTO, [["unseal-0", "done"]]), {}),
       await refusal(interrupted(AUTO), { stage: "verify" }),
@@ -129,7 +132,7 @@ describe("the gate lets a colleague without a token, evidence or files end an ou
     }
   });
 
-  it("asks for the shares from before the cutover only while Raft serves", async () => {
+  it("requires a waiver about the old key shares for a rollback with key holders, but only while Raft is available", async () => {
     const fixture = interrupted(STORED, [["unseal-0", "done"]]);
     const settings = { rollback: true, unseal: "people" };
     assert.match(await refusal(fixture, settings), /rollback-shares/);
@@ -141,7 +144,7 @@ describe("the gate lets a colleague without a token, evidence or files end an ou
     assert.doesNotMatch(await refusal(fixture, settings), /rollback-shares/);
   });
 
-  it("skips no check for the stages after the cutover, and says how to end the outage first", async () => {
+  it("blocks a run to a stage after the cutover, and says how to end the outage first", async () => {
     const fixture = interrupted(AUTO);
     stop(fixture);
     assert.match(await refusal(fixture, { stage: "verify" }), /end the outage first.*stage.cutover/s);

@@ -17,7 +17,7 @@ import { copyingPods } from "../support/fakes/copyingPods";
 import { fixtures } from "../support/fixtures/stepFixtures";
 import { obeyed } from "../support/fixtures/obeyedFixture";
 
-/** What step key-proof has recorded, by the first operator's form of the key. */
+/** What step key-proof has recorded, for each way in which the first operator unsealed. */
 const PROOFS = {
   "a stored key": { fingerprint: keyFingerprint(STEP_KEY, "store") },
   "key holders": { opener: "people" },
@@ -48,7 +48,7 @@ function stepsBefore(id: string, steps: readonly StepRecord[]): StepRecord[] {
   );
 }
 
-/** The first operator's run has died directly after the entry "act" of step stop. */
+/** The first operator's run was killed right after the entry "act" of step stop. */
 async function interrupted(
   proof: object,
   method: MigrationMethod = MIGRATION_METHODS.migrate,
@@ -75,12 +75,12 @@ async function unfinished(
   return (await Promise.all(found)).flat();
 }
 
-describe("every step before the stop finds its work done without a token, a key or a file", () => {
+describe("when a colleague without a token, key or files takes over, every step before the stop finds its work done", () => {
   const steps = stepsBefore("stop", planSteps(3));
   const states = { ...DOWN, "the cluster has finished alone": (fixture: StepFixture) => fixture.onRaft() };
   for (const [state, reach] of Object.entries(states))
     for (const [form, proof] of Object.entries(PROOFS))
-      it(`if ${state}, after ${form}`, async () => {
+      it(`if ${state}, and the first operator used ${form}`, async () => {
         const fixture = await interrupted(proof);
         reach(fixture);
         for (const key of [{}, { keyFile: MISSING_FILE }, { unseal: "people" }] as const)
@@ -88,7 +88,7 @@ describe("every step before the stop finds its work done without a token, a key 
       });
 
   for (const method of [MIGRATION_METHODS.restore, MIGRATION_METHODS.reseed])
-    it(`if the empty server of method ${method.name} runs`, async () => {
+    it(`if the uninitialised server of migration method ${method.name} is running`, async () => {
       const fixture = await (await interrupted(PROOFS["a stored key"], method)).done("set-aside");
       fixture.onRaft({ initialized: false, sealed: true });
       const snapshot = { file: MISSING_FILE, from: "source", maxAgeHours: 24 } as const;
@@ -97,10 +97,10 @@ describe("every step before the stop finds its work done without a token, a key 
     });
 });
 
-describe("the steps from the stop on end the outage without a token", () => {
+describe("when a colleague without a token takes over, the steps from the stop on end the outage", () => {
   for (const [form, proof] of Object.entries(PROOFS))
     for (const sealed of form === "auto-unseal" ? [false] : [true, false])
-      it(`after ${form}, ${sealed ? "with a key file" : "without a key if the server is unsealed"}`, async () => {
+      it(`${sealed ? "with a key file if the server is sealed" : "without a key if the server is unsealed"}, and the first operator used ${form}`, async () => {
         const fixture = copyingPods(await fixtures["paused"]!(new StepFixture("stop")));
         const first = obeyed(fixture, MIGRATION_METHODS.migrate);
         await stop.act(first);
@@ -113,7 +113,7 @@ describe("the steps from the stop on end the outage without a token", () => {
       });
 });
 
-describe("a rollback in an outage reaches its stop without a token, with any form of the key", () => {
+describe("when a colleague without a token takes over a rollback in an outage, no step before rollback-stop has work left", () => {
   for (const mode of TO_FILE_STORAGE)
     for (const [state, reach] of Object.entries(DOWN))
       it(`in mode ${mode}, if ${state}`, async () => {
