@@ -25,6 +25,7 @@ import { tempFolder } from "../support/tempFolder";
 import { withLiveAccess } from "../../components/gate/read/liveAccess";
 import { runOnCluster } from "../../components/cli/commandContext";
 import { contextOfInner } from "../../components/run/step";
+import { EXIT } from "../../components/steps/runStep";
 import { restartNodes } from "../../components/steps/verify/restartNodes";
 
 const COMMANDS = {
@@ -98,7 +99,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
       it(`the command ${name} refuses another cluster with the same names, which it recognises by ${record}`, async () => {
         tested("a7".repeat(32));
         const { code, screen } = await run(command, values, lastUid);
-        assert.deepEqual([code, told(), changes()], [10, [], []], screen);
+        assert.deepEqual([code, told(), changes()], [EXIT.refused, [], []], screen);
         assert.match(screen, /No key or token was sent.* pulumi config set .*namespaceUid here/);
       });
 
@@ -112,7 +113,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
   }))
     it(`the command unseal sends the key if it recognises the stack's cluster by ${record}`, async () => {
       const { code, screen } = await unseal();
-      assert.deepEqual([code, told()], [0, ["openbao-2"]], screen);
+      assert.deepEqual([code, told()], [EXIT.done, ["openbao-2"]], screen);
     });
 
   it("the command unseal does not advise overwriting a key that the server rejects", async () => {
@@ -123,7 +124,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
 
   it("the command restart does not send the token from tokenFile to a cluster that it cannot identify", async () => {
     const { code } = await run(COMMANDS.restart, { keyFile: undefined, tokenFile: keyFileWith(ROOT_TOKEN) });
-    assert.deepEqual([code, told()], [10, []]);
+    assert.deepEqual([code, told()], [EXIT.refused, []]);
   });
 
   it("the command status does not tell key holders to unseal if the namespace uid shows another cluster", async () => {
@@ -172,7 +173,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
   it("the command unseal refuses if the user may not read the namespace, and shows how to get that permission or unseal by hand", async () => {
     forbidNamespace();
     const { code, screen } = await run(COMMANDS.unseal, { namespaceUid: "here" });
-    assert.deepEqual([code, told()], [10, []]);
+    assert.deepEqual([code, told()], [EXIT.refused, []]);
     assert.match(screen, /create role .*--resource=namespaces.*config view.*operator unseal/);
   });
 
@@ -258,7 +259,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
       cwd: PROJECT_ROOT,
       env,
     });
-    await assert.rejects(step, { code: 10, stderr: /No key or token was sent/ });
+    await assert.rejects(step, { code: EXIT.refused, stderr: /No key or token was sent/ });
     assert.deepEqual(changes(), []);
   });
 
@@ -268,11 +269,11 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
     kube.put(`${NS}/pods/debug-copy`, kube.peek(podPath(1))!);
     kube.patch(`${NS}/pods/debug-copy`, { metadata: { name: "debug-copy", ownerReferences: null } });
     const refused = await run(COMMANDS.restart);
-    assert.deepEqual([refused.code, cluster.events], [10, []], refused.screen);
+    assert.deepEqual([refused.code, cluster.events], [EXIT.refused, []], refused.screen);
     assert.match(refused.screen, /label pod debug-copy component-/);
     kube.patch(`${NS}/pods/debug-copy`, { metadata: { labels: { component: null } } });
     const { code, screen } = await run(COMMANDS.restart, { podTimeoutSeconds: 30 });
-    assert.deepEqual([code, told().sort()], [0, ["openbao-0", "openbao-1", "openbao-2"]], screen);
+    assert.deepEqual([code, told().sort()], [EXIT.done, ["openbao-0", "openbao-1", "openbao-2"]], screen);
     assert.deepEqual(kube.writesTo(`${NS}/pods/debug-copy`), []);
   });
 });

@@ -5,6 +5,7 @@ import { cpSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } 
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { planSteps } from "../../../components/run/plan";
+import { EXIT } from "../../../components/steps/runStep";
 import { linkPackages } from "../../support/linkPackages";
 import { tempFolder } from "../../support/tempFolder";
 
@@ -48,7 +49,7 @@ describe("the launcher, which runs the steps and the program from bundles of the
       ["components/steps/scripts/flip.ts", "flip"],
     ] as const) {
       const { status, stdout, stderr } = launch(given);
-      assert.equal(status, 1);
+      assert.equal(status, EXIT.unexpected);
       assert.equal((JSON.parse(stdout) as { step: string }).step, step);
       assert.match(stdout, NO_INPUT);
       assert.match(stderr, ONLY_THE_FAILURE);
@@ -113,7 +114,7 @@ describe("the launcher, which runs the steps and the program from bundles of the
   it("fails for a name that is not a step, instead of exiting successfully without doing anything (finding 0.1)", () => {
     for (const name of NO_STEPS) {
       const { status, stderr } = launch(name);
-      assert.equal(status, 1);
+      assert.equal(status, EXIT.unexpected);
       assert.match(stderr, new RegExp(`"${name}" is not a step`));
     }
   });
@@ -136,7 +137,7 @@ describe("the launcher, which runs the steps and the program from bundles of the
   it("runs the source files directly, with a warning, if they cannot be bundled", () => {
     rmSync(join(project, "node_modules/esbuild"));
     const { status, stdout, stderr } = launch("flip");
-    assert.equal(status, 1);
+    assert.equal(status, EXIT.unexpected);
     assert.match(stdout, /is missing in this test/);
     assert.match(
       stderr,

@@ -21,7 +21,9 @@ function answer(name: string, inside: ModelOpenBao, method: string, target: stri
   const own = `/v1/${name}/`;
   if (path.startsWith(own)) return inside.request(method, `/v1/${path.slice(own.length)}?${query}`);
   const root: Record<string, object> = {
-    ...{ "/v1/sys/mounts": {}, "/v1/sys/auth": {}, "/v1/sys/audit": {} },
+    "/v1/sys/mounts": {},
+    "/v1/sys/auth": {},
+    "/v1/sys/audit": {},
     "/v1/sys/namespaces": { keys: [`${name}/`] },
   };
   return Promise.resolve({ status: path in root ? 200 : 404, body: { data: root[path] } });

@@ -4,7 +4,11 @@ import { quotaFor, readQuotaRules } from "../../../../components/openbao/quota/q
 describe("the path of the rate limit quota that applies to a request", () => {
   const paths = ["", "kv/", "kv/data/*", "kv/data/a*", "kv/data/a", "own/", "own/kv/", "shared/"];
   const quotas = paths.map((path) => ({
-    ...{ name: path, path, rate: 1, intervalSeconds: 1, blockSeconds: 0 },
+    name: path,
+    path,
+    rate: 1,
+    intervalSeconds: 1,
+    blockSeconds: 0,
     inheritable: ["", "shared/"].includes(path),
   }));
   const exemptPaths = ["free/*", "!free/not"];

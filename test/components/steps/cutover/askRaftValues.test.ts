@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { askRaftValues } from "../../../../components/steps/cutover/askRaftValues";
 import { resume } from "../../../../components/steps/land/resume";
-import { exitCodeOf, runWithNext } from "../../../../components/steps/runStep";
+import { EXIT, exitCodeOf, runWithNext } from "../../../../components/steps/runStep";
 import { hasValuesRecord } from "../../../../components/release/values/originalValues";
 import { readRelease } from "../../../../components/release/releaseReader";
 import { POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";
@@ -105,7 +105,7 @@ describe("step ask-raft-values, where another tool applies the chart,", () => {
   it("exits with the code for a timeout if nobody applies the values, but records no failure in the journal", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     const run = runWithNext(askRaftValues, askRaftValues.id, () => fixture.context, assert.ifError);
-    assert.equal(await run.catch(exitCodeOf), 11);
+    assert.equal(await run.catch(exitCodeOf), EXIT.timedOut);
     const last = (await fixture.context.journal.entries()).at(-1);
     assert.deepEqual([last?.beat, last?.observed], ["act", { asked: "set" }]);
   });

@@ -47,7 +47,11 @@ async function cutover(status: object = COPIED) {
     input: { ...context.input, step, withNext: true, copyTimeoutSeconds: 30 },
   });
   return {
-    ...{ fixture, kube, acts, template, contextOf },
+    fixture,
+    kube,
+    acts,
+    template,
+    contextOf,
     run: () => runWithNext(stop, "stop", contextOf, () => undefined),
     /**
      * Runs step stop up to the request that begins the outage, as if this machine were lost right after it.

@@ -38,8 +38,14 @@ describe("step land-git in a platform repository (hazards F69, H4)", () => {
     made.git("branch", "--quiet", "-D", branch);
     fixture = await new StepFixture("land-git").onRaft().release(values).done("services");
     const git = {
-      ...{ checkout, branch, helmRelease, variables, replicasVariable, push: false },
-      ...{ networkPolicy: RAFT_POLICY_FILE, replicaFloor: REPLICA_FLOOR_FILE },
+      checkout,
+      branch,
+      helmRelease,
+      variables,
+      replicasVariable,
+      push: false,
+      networkPolicy: RAFT_POLICY_FILE,
+      replicaFloor: REPLICA_FLOOR_FILE,
     };
     Object.assign(fixture.context, { log: logTo(said) });
     Object.assign(fixture.context.input, { git });

@@ -39,11 +39,9 @@ function stopAfter(raft: FollowerFixture, seconds: number, name: string, kind?: 
     kube.patch(`${PODS}/openbao-2`, { status });
     if (kind === undefined) return;
     kube.put("/api/v1/namespaces/openbao/events/killing", {
-      ...{
-        type: "Normal",
-        reason: "Killing",
-        message: `Container ${name} failed ${kind} probe, will be restarted`,
-      },
+      type: "Normal",
+      reason: "Killing",
+      message: `Container ${name} failed ${kind} probe, will be restarted`,
       involvedObject: { kind: "Pod", uid: "uid-of-2", fieldPath: `spec.containers{${name}}` },
     });
   }, seconds * 1000);

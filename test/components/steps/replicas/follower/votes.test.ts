@@ -62,7 +62,9 @@ describe("step follower, which must never cost the cluster its quorum (F42, I27)
     const raft = new FollowerFixture();
     raft.faults.set("openbao-1", "never starts");
     raft.fixture.kube.put("/api/v1/namespaces/openbao/events/hook", {
-      ...{ type: "Warning", reason: "FailedPostStartHook", message: "PostStartHook failed" },
+      type: "Warning",
+      reason: "FailedPostStartHook",
+      message: "PostStartHook failed",
       involvedObject: { kind: "Pod", name: "openbao-1", uid: "uid-of-1", fieldPath: "spec.containers" },
     });
     await assert.rejects(raft.run("follower-1"), /Pod openbao-1: FailedPostStartHook/);
