@@ -27,10 +27,11 @@ describe("step reseed-jobs", () => {
     return one;
   }
 
-  it("does not run a suspended CronJob's template a second time, even if the journal is lost", async () => {
+  it("runs a suspended CronJob's template once, and not again even if the journal is lost", async () => {
     const one = await withJob("Complete");
     const context = one.on("reseed", { reseed: { jobs: [job], discard: [] } });
     await runPhases(reseedJobs, context);
+    assert.equal(one.kube.writesTo(JOBS, "create").length, 1);
     one.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     await one.done("init");
     await runPhases(reseedJobs, context);
