@@ -24,14 +24,20 @@ describe("step flip refuses before it writes anything", () => {
 });
 
 describe("step flip in a reseed, after a run was interrupted while the HelmRelease was briefly resumed (F53),", () => {
-  it("suspends the HelmRelease again, and removes the annotation of the interrupted run", async () => {
+  it("suspends the HelmRelease again before it starts the server, and removes the annotation of the interrupted run", async () => {
     const fixture = new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").stopped();
     await fixture.done("set-aside");
     await fixture.kube.mergePatch(RELEASE, {
       metadata: { annotations: { [APPLYING_ANNOTATION]: "a dead run" } },
       spec: { suspend: false, values: { server: { ha: { replicas: 1 } } } },
     });
+    const suspendedAtStart: unknown[] = [];
+    fixture.kube.onWrite(({ path }) => {
+      if (path.endsWith("/scale"))
+        suspendedAtStart.push(fixture.kube.peek<HelmRelease>(RELEASE)!.spec?.suspend);
+    });
     assert.equal((await runPhases(flip, fixture.on("reseed"))).result, "done");
+    assert.deepEqual(suspendedAtStart, [true]);
     const after = fixture.kube.peek<HelmRelease>(RELEASE)!;
     assert.equal(isPaused(fluxRelease(after)), true);
     assert.equal(after.metadata?.annotations?.[APPLYING_ANNOTATION], undefined);
