@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { parse } from "yaml";
 import type { MethodName } from "../../../../components/config/migrationMethod";
 import { runPhases } from "../../../../components/steps/runStep";
 import { Refused, type AnyContext } from "../../../../components/run/step";
@@ -103,13 +104,17 @@ describe("step git-keys, which keeps a SOPS-encrypted copy of the key Secret in 
     assert.deepEqual(encrypting[0]!.argv.slice(0, 2), ["--config", join(made.plan.checkout, ".sops.yaml")]);
   });
 
-  it("replaces a copy that has the keys of the old store in a second commit", async () => {
+  it("replaces the old store's keys in an existing copy, and keeps the rest of that file", async () => {
     live(OLD);
     await run();
+    const copy = parse(made.read(FILE)) as { metadata: object };
+    const metadata = { ...copy.metadata, labels: { team: "platform" } };
+    put(FILE, JSON.stringify({ ...copy, metadata }));
     live(KEYS);
     const { observed } = await run();
     assert.equal(observed["compared"], true);
-    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "2");
+    assert.equal(made.git("rev-list", "--count", "main..openbao-raft"), "3");
+    assert.deepEqual((parse(made.git("show", `HEAD:${FILE}`)) as typeof copy).metadata, metadata);
   });
 
   it("refuses, and names the file, if the copy has neither the old keys nor the new ones", async () => {
