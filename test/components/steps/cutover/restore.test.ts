@@ -101,6 +101,17 @@ describe("step restore", () => {
     assert.equal(empty.wipes, 0);
   });
 
+  it("unseals with the stored key in the next run, and discards nothing, if a run ended right after the restore (F13, I21)", async () => {
+    empty.server.after.push((name) => {
+      if (name === "POST /v1/sys/storage/raft/snapshot-force") empty.server.up = false;
+    });
+    await assert.rejects(run());
+    assert.deepEqual([empty.server.store?.clusterId, empty.server.sealed], ["source", true]);
+    empty.server.up = true;
+    assert.equal((await run()).observed["clusterId"], "source");
+    assert.deepEqual([empty.server.inits, empty.wipes], [1, 0]);
+  });
+
   it("finishes in the next run, and discards nothing, if the server went down right after the unseal with the stored key", async () => {
     let unseals = 0;
     empty.server.after.push((name) => {
