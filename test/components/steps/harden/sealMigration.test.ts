@@ -41,10 +41,17 @@ describe("the migration to a new seal (I45)", () => {
     await assert.rejects(fixture.run(sealValues), /already use auto-unseal \(awskms\)/);
   });
 
-  it("does not restart a server that an interrupted run left sealed with the new seal, and restarts only the others", async () => {
+  it("first unseals a server that an interrupted run left sealed with the new seal, and then restarts only the others", async () => {
     const fixture = new SealFixture("seal-migration");
     fixture.nodes["openbao-1"] = { loaded: "static", sealed: true };
+    const sealedAtRestart: boolean[] = [];
+    const remove = fixture.kube.remove.bind(fixture.kube);
+    fixture.kube.remove = (path, body) => {
+      if (/\/pods\/openbao-\d$/.test(path)) sealedAtRestart.push(fixture.nodes["openbao-1"]!.sealed);
+      return remove(path, body);
+    };
     await fixture.run(sealMigration);
+    assert.deepEqual(sealedAtRestart, [false, false]);
     assert.deepEqual(fixture.removed, ["openbao-2", "openbao-0"]);
   });
 
