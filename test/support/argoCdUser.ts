@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { STAGE_EXIT } from "../../components/cli/stage/stageRun";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../components/cluster/kubeClient";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import {
@@ -110,7 +111,7 @@ export class ArgoCdUser {
   }
 
   /** Selects a stage and runs it, or only previews it with `--json`. */
-  async stage(stage: string, exitCode = 0, flag = "--yes"): Promise<PulumiRun> {
+  async stage(stage: string, exitCode: number = STAGE_EXIT.done, flag = "--yes"): Promise<PulumiRun> {
     await this.configure({ stage });
     const run = await this.cli("stage", "prod", stage, flag);
     assert.equal(run.code, exitCode, run.output);

@@ -19,7 +19,11 @@ const DOWNLOAD_SECONDS = 180;
 export function pinnedModule({ module, version, sum }: PinnedModule): { dir: string } | { why: string } {
   const env = { ...process.env, GO111MODULE: "on", GOWORK: "off", GOFLAGS: "" };
   const answer = spawnSync("go", ["mod", "download", "-json", `${module}@${version}`], {
-    ...{ cwd: tmpdir(), env, encoding: "utf8", timeout: DOWNLOAD_SECONDS * 1000, maxBuffer: 1 << 24 },
+    cwd: tmpdir(),
+    env,
+    encoding: "utf8",
+    timeout: DOWNLOAD_SECONDS * 1000,
+    maxBuffer: 1 << 24,
   });
   if (answer.error !== undefined) return { why: answer.error.message };
   const said = parsed(answer.stdout);

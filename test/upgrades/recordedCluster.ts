@@ -72,7 +72,12 @@ export class RecordedCluster {
   context(input: AnyContext["input"]): AnyContext {
     const { kube, journal, bao } = this;
     return {
-      ...{ input, kube, journal, bao, place: PLACE, startedJobs: new Set() },
+      input,
+      kube,
+      journal,
+      bao,
+      place: PLACE,
+      startedJobs: new Set(),
       lease: { holder: "today", value: 1, assertHeld: () => Promise.resolve() },
       keys: () => readKeys(kube, input),
       token: () => readToken(kube, input),

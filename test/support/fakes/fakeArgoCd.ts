@@ -15,8 +15,11 @@ type Values = Record<string, unknown>;
 /** An Application whose source is a wrapper chart in Git, with the server's objects Synced. */
 export function helmApplication(spec: object = {}) {
   const status = (group: string, kind: string, name: string) => ({
-    ...{ group, kind, name },
-    ...{ namespace: "openbao", status: "Synced" },
+    group,
+    kind,
+    name,
+    namespace: "openbao",
+    status: "Synced",
   });
   return {
     metadata: { name: "openbao", namespace: "argocd" },

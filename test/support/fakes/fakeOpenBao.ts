@@ -117,7 +117,8 @@ export class FakeOpenBao implements OpenBao {
         return { status: 200, body: server.seal };
       case "/v1/sys/health":
         return {
-          ...{ status: server.health, body: {} },
+          status: server.health,
+          body: {},
           ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
         };
       case "/v1/sys/leader":

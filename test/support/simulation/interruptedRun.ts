@@ -289,7 +289,9 @@ async function simulate<T>(
     keyFile ??= keyFileWith(initOutput([UNSEAL_KEY], ROOT_TOKEN));
     const cluster = new SimulatedCluster(setup);
     const user = new SimulatedUser(cluster, {
-      ...{ delivery: setup.delivery, rehearsal: { throwAway: true }, podTimeoutSeconds: 60 },
+      delivery: setup.delivery,
+      rehearsal: { throwAway: true },
+      podTimeoutSeconds: 60,
       ...(setup.unseal === "key file" && { keyFile }),
       ...(setup.unseal === "key holders" && { unseal: "people" }),
     });

@@ -138,7 +138,9 @@ export class Servers {
     return new FakeOpenBao(pod, {
       ...base,
       seal: {
-        ...{ ...base.seal, sealed, initialized: store !== undefined },
+        ...base.seal,
+        sealed,
+        initialized: store !== undefined,
         ...(sealed && { cluster_id: undefined }),
         ...(this.hasAutoUnseal && { type: "transit", recovery_seal: true }),
       },

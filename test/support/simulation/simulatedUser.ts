@@ -204,7 +204,12 @@ export class SimulatedUser {
     const { kube, bao } = this.process;
     const holder = `run-${this.runs}`;
     return underLease({
-      ...{ input, kube, bao, place: PLACE, startedJobs: new Set(), log: this.read },
+      input,
+      kube,
+      bao,
+      place: PLACE,
+      startedJobs: new Set(),
+      log: this.read,
       journal: new Journal(kube, "openbao", holder, undefined, 5000, "openbao"),
       lease: { holder, value: 1, assertHeld: async () => this.cluster.servers.write() },
       keys: () => readKeys(kube, input),

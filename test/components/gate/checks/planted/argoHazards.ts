@@ -2,6 +2,7 @@ import { APPLICATION, application, externalSource } from "../../../../support/fi
 import type { PlantedHazard } from "./plantedHazard";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
+const OWNED_BY_SET = { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] };
 
 export const argoHazards: readonly PlantedHazard[] = [
   {
@@ -20,10 +21,7 @@ export const argoHazards: readonly PlantedHazard[] = [
       "an ApplicationSet's Application that has another destination, but manages objects in OpenBao's namespace (I38)",
     plant: ({ kube }) =>
       kube.put(`${ARGO}/all`, {
-        metadata: {
-          namespace: "argocd",
-          ...{ ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] },
-        },
+        metadata: { namespace: "argocd", ...OWNED_BY_SET },
         spec: { destination: { namespace: "default" }, syncPolicy: { automated: {} } },
         status: { resources: [{ kind: "HelmRelease", namespace: "openbao" }] },
       }),
@@ -35,11 +33,7 @@ export const argoHazards: readonly PlantedHazard[] = [
       "an ApplicationSet that would switch the automatic sync on again while the server is stopped (F53)",
     config: { delivery: "external" },
     fixture: externalSource,
-    plant: ({ kube }) =>
-      kube.put(
-        APPLICATION,
-        application({ automated: {} }, { ownerReferences: [{ kind: "ApplicationSet", name: "platform" }] }),
-      ),
+    plant: ({ kube }) => kube.put(APPLICATION, application({ automated: {} }, OWNED_BY_SET)),
     // That check warns that Argo CD keeps no Helm record to compare with.
     beside: ["live-edits"],
     found: /ApplicationSet argocd\/platform would turn the automated sync of argocd\/openbao on again/,

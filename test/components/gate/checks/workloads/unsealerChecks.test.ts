@@ -193,7 +193,7 @@ describe("the check unsealers", () => {
       /^PASS none$/,
     ],
   ] as const)
-    it(`${title}`, async () => assert.match((await judge(withCron(container))).line, expected));
+    it(title, async () => assert.match((await judge(withCron(container))).line, expected));
 
   it("warns about an unsealer that reaches the Service through an Ingress, even with a single replica", async () => {
     const rules = [
