@@ -271,7 +271,7 @@ describe("the gate", () => {
     assert.match(warnings.join(), /secret ones in plain text, into "\/tmp\/messages\.json". Unset it/);
   });
 
-  it("lists the same checks in its JSON report as in its text report", async () => {
+  it("gives each check the same outcome in its JSON report as in its text report", async () => {
     const { report } = await gateOf(standaloneFixture());
     const json = JSON.parse(reportJson(report)) as {
       blocked: boolean;
@@ -279,8 +279,8 @@ describe("the gate", () => {
     };
     assert.equal(json.blocked, false);
     assert.deepEqual(
-      json.checks.map((check) => check.id),
-      report.rows.map((row) => row.check.id),
+      json.checks.map(({ id, outcome }) => [id, outcome]),
+      report.rows.map(({ check, outcome }) => [check.id, outcome]),
     );
   });
 

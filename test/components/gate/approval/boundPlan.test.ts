@@ -174,10 +174,12 @@ describe("an update that is bound to the plan file of its preview", () => {
     assert.deepEqual(keys, ["changed since the preview: config"]);
   });
 
-  it("is refused if the plan file is for another stage, unreadable or missing (F64)", async () => {
+  it("is refused if the plan file is for another stage or stack, unreadable or missing (F64)", async () => {
     const fixture = standaloneFixture();
     await preview(fixture, { stage: "backup" });
     assert.match((await update(fixture))[0]!.found, /stack prod, stage backup/);
+    bindPlan(await gateOf(fixture), { preview: true, stack: "dev", file });
+    assert.match((await update(fixture))[0]!.found, /stack dev, stage verify/);
     for (const text of ["", "{}", "null", "[1]", '{"format":1,"facts":{}}']) {
       writeFileSync(file, text);
       assert.match((await update(fixture))[0]!.found, /cannot be read/);

@@ -132,6 +132,7 @@ describe("the check rehearsal-evidence", () => {
     const fixture = standaloneFixture();
     const answer = await ask(fixture, (await rehearsed(fixture, "2026-11-24T09:30:00.000Z"))());
     assert.match(answer.found, /passed in the future/);
+    assert.deepEqual([answer.outcome, answer.blocked], ["FAIL", true]);
   });
 
   for (const part of Object.keys(PLAN) as (keyof PlanParts)[]) {
@@ -174,6 +175,7 @@ describe("the check rehearsal-evidence", () => {
     it("rejects a version range whose installed version is unknown, even if the rehearsal had the same range (F64)", async () => {
       const answer = await ask(asks("0.x"), (await rehearsed(asks("0.x")))());
       assert.equal(answer.found, "chart: openbao 0.x, which version runs is not known");
+      assert.equal(answer.blocked, true);
     });
 
     it("uses the deployed version, and not that of a failed upgrade", async () => {
@@ -222,7 +224,9 @@ describe("the check rehearsal-evidence", () => {
   it("rejects evidence that was made on the same cluster (F64)", async () => {
     const fixture = standaloneFixture();
     fixture.kube.put(JOURNAL, { metadata: { uid: "run-a" } });
-    assert.match((await ask(fixture, (await rehearsed(fixture))())).found, /made on this same cluster/);
+    const answer = await ask(fixture, (await rehearsed(fixture))());
+    assert.match(answer.found, /made on this same cluster/);
+    assert.deepEqual([answer.outcome, answer.blocked], ["FAIL", true]);
   });
 
   it("does not apply to a stage that is done, nor in the middle of a cutover", async () => {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { argoChecks } from "../../../../../components/gate/deliveries/argocd/argoChecks";
 import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
 import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture";
+import { gateRow } from "../../../../support/gateRow";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
 
@@ -40,10 +41,11 @@ describe("the check argo-applications (I1, I38, F53)", () => {
     assert.equal(judgement.verdict, "not-applicable");
   });
 
-  it("has an unknown verdict if Applications may not be listed", async () => {
+  it("blocks with an unknown outcome if Applications may not be listed", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/argoproj.io/v1alpha1/applications", 403, "Forbidden");
-    assert.equal(argoChecks[0]!.judge(await fixture.readState(), configOf()).verdict, "unknown");
+    const { outcome, blocked } = await gateRow(fixture, "argo-applications");
+    assert.deepEqual([outcome, blocked], ["UNKNOWN", true]);
   });
 });
 
