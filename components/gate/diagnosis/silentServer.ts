@@ -1,7 +1,5 @@
 // Diagnoses a server that is running but gives no usable answer. It may still serve its clients, so no
 // finding here claims that it is down, and no remedy restarts it.
-import { posix } from "node:path";
-import { clean } from "../../text/text";
 import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
@@ -12,6 +10,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { moreTime } from "../unreadRemedy";
 import type { Finding } from "./finding";
+import { caRemedy } from "./listenerRemedies";
 import { showLog } from "./remedies";
 import { headlessService } from "../../chart/objects";
 
@@ -140,34 +139,6 @@ function waitLonger(pod: string, config: MigrationConfig): RemedyPart[] {
     "The server may be short of CPU or waiting for its disk. This is no reason to restart it. Read its log:",
     showLog(pod, "current"),
     ...moreTime(config),
-  ];
-}
-
-/**
- * Returns the remedy that configures the CA. It suggests the Secret with the listener's certificate, which contains
- * either the CA too, or the chain of a public CA. A key that the config names already is not suggested again.
- */
-function caRemedy({ statefulSet, nextPod }: StatusFacts, { tls }: MigrationConfig): RemedyPart[] {
-  const certFile = valueOr(nextPod, undefined)?.certFile ?? "";
-  const mounts = valueOr(statefulSet, undefined)?.mounts ?? [];
-  const mount = mounts.find(({ kind, path }) => kind === "secret" && certFile.startsWith(`${path}/`));
-  const ask =
-    "Config keys tls.caSecret and tls.caKey have to name the Secret, and its key, with the CA that signed the server's certificate.";
-  if (mount === undefined) return [ask];
-  const offer = (text: string, key: string): RemedyPart[] =>
-    tls?.caSecret === mount.name && tls.caKey === key
-      ? []
-      : [
-          text,
-          setConfig({ "tls.caSecret": mount.name, "tls.caKey": key, "tls.caFile": `${mount.path}/${key}` }),
-        ];
-  return [
-    `${ask} The certificate itself is in Secret ${clean(mount.name)}.`,
-    ...offer("If that Secret has the CA in key ca.crt, run:", "ca.crt"),
-    ...offer(
-      "If a public CA has issued the certificate, its own file contains the issuer, too. Then run:",
-      posix.basename(certFile),
-    ),
   ];
 }
 
