@@ -5,12 +5,17 @@ import type { KubeReader } from "../cluster/kubeClient";
 import { podsPath } from "../cluster/paths";
 import { podAgent, type PodTls } from "../cluster/podSocket";
 import { openBaoOver, type StatusClient, type StreamingOpenBao } from "../openbao/openBaoClient";
+import { requireLoopbackAdmitted } from "../openbao/podListeners";
+import { ordinalOf } from "../cluster/readWorkload";
 import { podTrust, type TrustedServer } from "../openbao/podTrust";
 import type { QuotaWait } from "../openbao/quota/rateLimited";
 import { sharedWhileRunning } from "../run/sharedWhileRunning";
 import type { ProvenTarget } from "./provenTarget";
 
 const API_PORT = 8200;
+
+/** The releases whose listener admits a port-forward. Each is read only once, because the reads would prolong an outage. */
+const admitted = new WeakMap<KubeReader, Set<string>>();
 
 export interface ClientOptions {
   readonly port?: number | undefined;
@@ -61,5 +66,11 @@ function connect(
     if (startedJobs?.has(controllerOf(pod)?.uid ?? "") === true) return undefined;
     throw new Error(`the pod belongs neither to StatefulSet ${release} nor to a Job of this run`);
   });
-  return openBaoOver(podAgent(kube.config, namespace, name, port, identify), name, quotaWait);
+  const permit = sharedWhileRunning(async (): Promise<void> => {
+    const [releases, key] = [admitted.get(kube) ?? new Set<string>(), `${namespace}/${release}`];
+    if (releases.has(key) || port !== API_PORT || ordinalOf(name, release) === undefined) return;
+    await requireLoopbackAdmitted(kube, server, name);
+    admitted.set(kube, releases.add(key));
+  });
+  return openBaoOver(podAgent(kube.config, namespace, name, port, identify, permit), name, quotaWait);
 }

@@ -55,7 +55,7 @@ function matchesNoProxyEntry(entry: string, host: string, port: string): boolean
 }
 
 /** Returns true if the IP address is in `range`, which is a single IP address or a CIDR block. */
-function rangeContains(range: string, address: string): boolean {
+export function rangeContains(range: string, address: string): boolean {
   const family = (ip: string) => (isIP(ip) === 6 ? "ipv6" : "ipv4");
   const [net = "", bits = isIP(net) === 6 ? "128" : "32"] = range.split("/");
   if (isIP(net) === 0 || !/^\d+$/.test(bits) || Number(bits) > (isIP(net) === 6 ? 128 : 32)) return false;

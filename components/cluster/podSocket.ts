@@ -150,6 +150,7 @@ export async function openPodSocket(config: KubeConfig, namespace: string, pod: 
 /**
  * Returns an http.Agent that connects to a port of a pod through port-forwards.
  * @param identify returns the TLS settings, if the pod has TLS. Nothing is sent before it returns, or if it throws
+ * @param permit no port-forward is opened before it returns, or if it throws
  */
 export function podAgent(
   config: KubeConfig,
@@ -157,8 +158,10 @@ export function podAgent(
   pod: string,
   port: number,
   identify?: () => Promise<PodTls | undefined>,
+  permit?: () => Promise<void>,
 ): http.Agent {
   return streamAgent(`${pod}:${port} in ${namespace}`, async (closed) => {
+    await permit?.();
     const opening = openPodSocket(config, namespace, pod, port);
     const [trust, raw] = await Promise.all([identify?.(), opening]).catch((error: unknown) => {
       opening.then((socket) => socket.destroy()).catch(() => undefined);

@@ -278,6 +278,8 @@ export interface PodView {
   readonly ordinal: number;
   readonly revision: string;
   readonly createdAt: number;
+  readonly podIP?: string | undefined;
+  readonly hostIP?: string | undefined;
   readonly node: string;
   readonly phase: string;
   readonly ready: boolean;
@@ -331,6 +333,8 @@ export function podView(object: unknown, release: string): PodView | undefined {
     revision: revisionOf(object) ?? "",
     createdAt: creationTime(object),
     node: textAt(object, "spec", "nodeName") ?? "",
+    podIP: textAt(object, "status", "podIP"),
+    hostIP: textAt(object, "status", "hostIP"),
     phase: textAt(object, "status", "phase") ?? "",
     ...readinessOf(object, status),
     terminating: at(object, "metadata", "deletionTimestamp") !== undefined,

@@ -4,6 +4,7 @@ import { KubeError } from "../cluster/kubeClient";
 import { textAt } from "../cluster/fields";
 import { NoAnswer } from "./openBaoClient";
 import { UnexpectedReply } from "./openBaoStatus";
+import { LoopbackDenied } from "./podListeners";
 import { NoCaCertificate } from "./podTrust";
 import { RateLimited } from "./quota/rateLimited";
 
@@ -23,10 +24,14 @@ export type RequestFailure =
         | "certificate-expired";
     }
   /** The certificate is signed by the trusted CA, but does not contain the expected host name. */
-  | { readonly kind: "certificate-name"; readonly dnsNames: readonly string[] };
+  | { readonly kind: "certificate-name"; readonly dnsNames: readonly string[] }
+  /** No connection was opened, because the listener would close if `peer` connected. */
+  | { readonly kind: "loopback-denied"; readonly peer: string };
 
 /** Node's and OpenSSL's error codes. */
-const BY_CODE: Readonly<Record<string, Exclude<RequestFailure["kind"], "certificate-name">>> = {
+const BY_CODE: Readonly<
+  Record<string, Exclude<RequestFailure["kind"], "certificate-name" | "loopback-denied">>
+> = {
   CERT_HAS_EXPIRED: "certificate-expired",
   CERT_NOT_YET_VALID: "certificate-expired",
   CERT_SIGNATURE_FAILURE: "certificate-untrusted",
@@ -58,12 +63,13 @@ export function isTransientFailure({ kind }: RequestFailure): boolean {
 
 function classifySingleError(error: unknown): RequestFailure | undefined {
   if (error instanceof NoAnswer) return { kind: "timeout" };
+  if (error instanceof LoopbackDenied) return { kind: "loopback-denied", peer: error.peer };
   if (error instanceof RateLimited) return { kind: "rate-limited" };
   // Go answers plain HTTP on a TLS port with status 400.
   if (error instanceof UnexpectedReply)
     return { kind: error.status === 400 ? "listener-has-tls" : "unexpected-reply" };
-  // A KubeError can only concern the Secret with the CA, because connecting to a pod reads no other object
-  // from the API server.
+  // A KubeError can only concern the Secret with the CA, because the other reads for a connection throw
+  // plain errors.
   if (error instanceof NoCaCertificate || (error instanceof KubeError && [403, 404].includes(error.status)))
     return { kind: "ca-unreadable" };
   const { code = "", message = "", cert } = error as { code?: string; message?: string; cert?: unknown };

@@ -19,7 +19,8 @@ import {
 import { withLiveAccess } from "../../gate/read/liveAccess";
 import { observe, valueOr } from "../../gate/read/observed";
 import { readStatusFacts } from "../../gate/read/readStatusFacts";
-import { listenerTls, sourceStorage } from "../../openbao/config/serverConfig";
+import { forwardedTls, mixedTls } from "../../openbao/config/forwardedListener";
+import { sourceStorage } from "../../openbao/config/serverConfig";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { renderedConfig } from "../../release/liveRelease";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -64,8 +65,10 @@ export interface Discovered extends FoundServer {
   /** Present if Argo CD or a Flux Kustomization takes the Helm values from Git. */
   readonly gitSource?: GitSource;
   readonly storage?: string;
-  /** Present if the listener uses TLS. It is empty if no Secret with the listener's CA was found. */
+  /** Present if the listener that this program reaches uses TLS. It is empty if no Secret with the listener's CA was found. */
   readonly tls?: Partial<TlsConfig>;
+  /** True if the listeners on the loopback and on the pod's address differ in whether they use TLS. */
+  readonly hasMixedTls?: boolean;
   /** Undefined if the server did not answer. */
   readonly seal?: SealStatus;
   /**
@@ -110,7 +113,7 @@ export async function discover(
     read(() => readNamespaceUid(kube, namespace)),
   ]);
   const configuredStorage = await read(() => sourceStorage(serverConfig).type);
-  const listener = await read(() => listenerTls(serverConfig));
+  const listener = await read(() => forwardedTls(serverConfig));
   const hasTls = listener?.enabled === true;
   const cas = hasTls ? caCandidates(statefulSet, secrets, listener) : [];
   const detected = {
@@ -161,6 +164,7 @@ export async function discover(
     ...(here && followsGit && { gitSource: { here, argoCd } }),
     ...(storage && { storage }),
     ...((hasTls || tls) && { tls: tls ?? {} }),
+    ...((await read(() => mixedTls(serverConfig))) && { hasMixedTls: true }),
     ...(seal && { seal }),
     ...(autoUnseal && { autoUnseal }),
     ...(keySecret && { keySecret }),

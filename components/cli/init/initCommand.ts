@@ -371,7 +371,8 @@ async function chooseServer(servers: readonly FoundServer[]): Promise<FoundServe
 
 function describeServer(found: Discovered, given: Answers): string[] {
   const { context, helmRelease, delivery, storage, tls, seal, autoUnseal, keySecret } = found;
-  const server = [seal && `OpenBao ${seal.version}`, storage && `storage ${storage}`, tls ? "TLS" : "no TLS"];
+  const listeners = found.hasMixedTls ? "listeners with and without TLS" : tls ? "TLS" : "no TLS";
+  const server = [seal && `OpenBao ${seal.version}`, storage && `storage ${storage}`, listeners];
   const obstacle = found.hasSubcharts
     ? "with subcharts"
     : found.helmNamespace && `in namespace ${clean(found.helmNamespace)}`;

@@ -1,5 +1,5 @@
 // Diagnoses a server that is running but gives no usable answer. It may still serve its clients, so no
-// finding here claims that it is down, and no remedy restarts it.
+// finding here claims that it is down, and a remedy restarts it only if its listeners have to change.
 import { docsPath, kubectl, removeConfig, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
@@ -10,7 +10,9 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { moreTime } from "../unreadRemedy";
 import type { Finding } from "./finding";
-import { caRemedy } from "./listenerRemedies";
+import { caRemedy, describeMixedTls, mixedTlsRemedy, restartForListeners } from "./listenerRemedies";
+import { admitPeers, describeDenial } from "../../openbao/config/proxyProtocol";
+import { deliveryOf } from "../../release/deliveryOf";
 import { showLog } from "./remedies";
 import { headlessService } from "../../chart/objects";
 
@@ -44,17 +46,24 @@ export function silentServer(
     caKey = "",
     serverName = `${pod}.${headlessService(config.release)}`,
   } = config.tls ?? {};
-  switch (withListener(requestFailure, facts, config)) {
+  const kind = withListener(requestFailure, facts, config);
+  switch (kind) {
     case "listener-has-tls":
-      return finding(
-        `${pod} listens with TLS, but the stack's config has no tls settings`,
-        caRemedy(facts, config),
-      );
     case "listener-has-no-tls":
-      return finding(`${pod} listens without TLS, but the stack's config has tls settings`, [
-        "Remove the settings:",
-        removeConfig("tls"),
-      ]);
+      return finding(...tlsMismatch(facts, config, pod, kind === "listener-has-tls"));
+    case "loopback-denied": {
+      const peer = requestFailure.kind === "loopback-denied" ? requestFailure.peer : "";
+      return finding(
+        `this program has not connected to ${pod}, because ${describeDenial(`${peer}, from which a port-forward connects`)}`,
+        [
+          admitPeers(peer),
+          deliveryOf(config).applyValues,
+          "From then until the restart, run no command of this program: it would connect, and the old listener would close.",
+          ...restartForListeners(facts, pod),
+        ],
+        [readiness(facts, pod)],
+      );
+    }
     case "ca-unreadable":
       return finding(
         `no CA certificate can be read from key ${caKey} of Secret ${caSecret}`,
@@ -111,6 +120,30 @@ export function silentServer(
         [`The request failed: ${why}`, readiness(facts, pod), ...seen],
       );
   }
+}
+
+/** Returns the cause and the remedy if the server and the config key tls disagree about TLS. */
+function tlsMismatch(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  pod: string,
+  hasTls: boolean,
+): [string, RemedyPart[]] {
+  const { mixedTls, hasTls: nextHasTls, configChangedAt = 0 } = valueOr(facts.nextPod, undefined) ?? {};
+  const listens = `${pod} listens ${hasTls ? "with" : "without"} TLS`;
+  const restart = restartForListeners(facts, pod);
+  if (mixedTls !== undefined && config.replicas > 1)
+    return [describeMixedTls(mixedTls), mixedTlsRemedy(mixedTls, facts, config, restart)];
+  const isOlder = valueOr(facts.pods, []).some((one) => one.name === pod && one.createdAt < configChangedAt);
+  if (isOlder && nextHasTls === !hasTls)
+    return [`${listens}, because it was started before the server config changed`, restart];
+  const where = mixedTls === undefined ? "" : ` on ${mixedTls.loopback}, which this program connects to`;
+  return hasTls
+    ? [`${listens}${where}, but the stack's config has no tls settings`, caRemedy(facts, config)]
+    : [
+        `${listens}${where}, but the stack's config has tls settings`,
+        ["Remove the settings:", removeConfig("tls")],
+      ];
 }
 
 /**

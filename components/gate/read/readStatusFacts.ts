@@ -54,7 +54,7 @@ export function statusTimeoutMs({ readTimeoutSeconds }: MigrationConfig): number
 
 /**
  * Reads the facts for the diagnosis and the status. It needs no OpenBao token and writes nothing. The only
- * Secrets that it reads are the CA's, the record of a paused Argo CD Application and, if a change has to be
+ * Secrets that it reads are the CA's, those with the server's config files, the record of a paused Argo CD Application and, if a change has to be
  * reverted, Helm's release records.
  * @param hasEnded returns true if the run that holds the Lease is known to have ended
  * @returns the facts, and the config with the release's actual names in the cluster

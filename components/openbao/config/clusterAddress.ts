@@ -54,7 +54,7 @@ export function unreachableClusterAddress(config: ServerConfig): string | undefi
  * Returns the reason why other pods cannot reach a server with this Raft config, or undefined if they can.
  */
 export function unreachableListener(config: ServerConfig): string | undefined {
-  const addresses = tcpListeners(config).map(({ fields }) => textField(fields, "address") ?? DEFAULT_ADDRESS);
+  const addresses = tcpListeners(config).map(listenerAddress);
   if (!addresses.some(isReachableByEveryPod)) return `the server listens on ${addresses.join(" and ")} only`;
   const cluster = unreachableClusterAddress(config);
   return cluster === undefined ? clusterPortProblem(config) : `the listener has cluster_address ${cluster}`;
@@ -69,9 +69,9 @@ export const PORT_TAKEN = "so Raft cannot listen on its cluster port 8201";
  * harm unless it is on port 8201.
  */
 function clusterPortProblem(config: ServerConfig): string | undefined {
-  const listeners = tcpListeners(config).map(({ fields }) => {
-    const api = splitAddress(textField(fields, "address") || DEFAULT_ADDRESS);
-    const declared = textField(fields, "cluster_address");
+  const listeners = tcpListeners(config).map((block) => {
+    const api = splitAddress(listenerAddress(block));
+    const declared = textField(block.fields, "cluster_address");
     return { api, cluster: declared ? splitAddress(declared) : { host: api.host, port: api.port + 1 } };
   });
   const clusters = listeners.map(({ cluster }) => cluster);
@@ -90,8 +90,12 @@ function clusterPortProblem(config: ServerConfig): string | undefined {
   return earlier && `an earlier listener has the cluster address ${earlier.host}:8201, ${PORT_TAKEN}`;
 }
 
+export function listenerAddress({ fields }: ConfigBlock): string {
+  return textField(fields, "address") || DEFAULT_ADDRESS;
+}
+
 /** The port is NaN if a template provides it. */
-function splitAddress(address: string): { host: string; port: number } {
+export function splitAddress(address: string): { host: string; port: number } {
   const [, host = address, port] = /^(.*):(\d+)$/.exec(address) ?? [];
   return { host, port: Number(port) };
 }

@@ -54,9 +54,19 @@ export async function readAdditionalConfig(
 ): Promise<AdditionalConfig> {
   const pod = at(statefulSet, "spec", "template", "spec");
   const server = serverContainer(listAt(pod, "containers"));
-  const read = (path: string) => readMounted(kube, namespace, pod, server, path);
-  const files = (await Promise.all(configPaths(server).map(read))).flat();
+  const files = await readConfigFiles(kube, namespace, pod);
   return { files, variables: findOverridingVariables(server), volumes: ownVolumes(statefulSet) };
+}
+
+/** Reads the additional config files of the server in a pod with this spec. */
+export async function readConfigFiles(
+  kube: KubeReader,
+  namespace: string,
+  pod: unknown,
+): Promise<ConfigFile[]> {
+  const server = serverContainer(listAt(pod, "containers"));
+  const read = (path: string) => readMounted(kube, namespace, pod, server, path);
+  return (await Promise.all(configPaths(server).map(read))).flat();
 }
 
 function findOverridingVariables(server: unknown): string[] {

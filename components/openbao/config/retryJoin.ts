@@ -1,5 +1,6 @@
 import type { TlsConfig } from "../../config/platformConfig";
 import { field, isMap, type ServerConfig } from "./configBlocks";
+import { mixedTls } from "./forwardedListener";
 import { listenerTls, serverConfigError, storageBlock } from "./serverConfig";
 import { headlessService } from "../../chart/objects";
 
@@ -122,6 +123,9 @@ function tlsFiles(config: ServerConfig, options: RaftConfigOptions): Record<stri
   const tls = listenerTls(config);
   const ca = options.leaderCaCertFile ?? tls.clientCaFile;
   if (ca === undefined) {
+    // Without TLS on the loopback, the config key tls cannot be set. A single server joins nobody, and check
+    // server-addresses refuses such listeners for more servers.
+    if (mixedTls(config) !== undefined) return {};
     throw serverConfigError(
       "the listener has TLS and no tls_client_ca_file, so a new node could not check the leader's certificate, and would not join",
       'Set "openbao-migration:tls.caFile" to the CA that signed the certificate, or tls_client_ca_file in the listener',

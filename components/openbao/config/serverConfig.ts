@@ -131,11 +131,13 @@ export function tcpListeners(config: ServerConfig): ConfigBlock[] {
 }
 
 /**
- * Returns the port and TLS settings of the listener that other nodes connect to (see `apiListener`).
+ * Returns the port and TLS settings of a listener, by default of the one that other nodes connect to.
  * @throws ServerConfigError if there is no tcp listener, or if its `tls_disable` cannot be read as a boolean
  */
-export function listenerTls(config: ServerConfig): ListenerTls {
-  const fields = apiListener(config).fields;
+export function listenerTls(
+  config: ServerConfig,
+  { fields }: ConfigBlock = apiListener(config),
+): ListenerTls {
   const file = (name: string): string | undefined => {
     const value = field(fields, name);
     return typeof value === "string" && value !== "" ? value : undefined;

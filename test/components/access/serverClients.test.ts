@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { proveTarget } from "../../../components/access/provenTarget";
 import { serverClient, statusClient } from "../../../components/access/serverClients";
 import { tlsSchema } from "../../../components/config/platformConfig";
+import { PortForward } from "../../../components/cluster/kubernetesLibrary";
+import { classifyFailure } from "../../../components/openbao/requestFailure";
 import { unseal } from "../../../components/openbao/openBaoStatus";
 import { restoreConnections, serveCluster } from "../../support/fakes/servedCluster";
 import { NS, ownedBy, standaloneFixture, UNSEAL_KEY } from "../../support/fixtures/gateFixture";
@@ -59,4 +61,50 @@ describe("the OpenBao client that sends unseal keys", () => {
     client.close();
     assert.ok(received["openbao-0"]?.startsWith("GET ") && !received["openbao-0"].includes(UNSEAL_KEY));
   });
+});
+
+describe("a client of a server whose listener denies unauthorized peers", () => {
+  restoreConnections();
+
+  /** Returns the number of port-forwards that a request opens, and the kind of its failure. */
+  async function askStatus(list: string, isInSecret = false): Promise<[number, string | undefined]> {
+    const { kube, bao } = standaloneFixture();
+    const listener = `listener "tcp" {
+      address = "[::]:8200"
+      proxy_protocol_behavior = "deny_unauthorized"
+      proxy_protocol_authorized_addrs = "${list}"
+    }`;
+    kube.put(`${NS}/configmaps/openbao-config`, {
+      data: { "extraconfig-from-values.hcl": isInSecret ? "" : listener },
+    });
+    if (isInSecret) {
+      const volumeMounts = [{ name: "more", mountPath: "/more" }];
+      kube.put(`${NS}/secrets/more`, { data: { "a.hcl": btoa(listener) } }).patch(`${NS}/pods/openbao-0`, {
+        spec: {
+          containers: [{ name: "openbao", args: ["bao server -config=/more/a.hcl"], volumeMounts }],
+          volumes: [{ name: "more", secret: { secretName: "more" } }],
+        },
+      });
+    }
+    await serveCluster(kube, bao);
+    const { portForward } = PortForward.prototype;
+    let opened = 0;
+    PortForward.prototype.portForward = function (...args) {
+      opened++;
+      return portForward.apply(this, args);
+    };
+    const client = statusClient(kube, SERVER, "openbao-0");
+    const failure = await client.request("GET", "/v1/sys/seal-status").then(() => undefined, classifyFailure);
+    client.close();
+    return [opened, failure?.kind];
+  }
+
+  it("opens no port-forward if the list lacks the loopback", async () =>
+    assert.deepEqual(await askStatus("10.0.0.0/8"), [0, "loopback-denied"]));
+
+  it("opens none either if that listener is in an additional config file", async () =>
+    assert.deepEqual(await askStatus("10.0.0.0/8", true), [0, "loopback-denied"]));
+
+  it("connects if the list has the loopback", async () =>
+    assert.deepEqual(await askStatus("127.0.0.1"), [1, undefined]));
 });

@@ -4,11 +4,13 @@ import type { StatefulSetView } from "../../../cluster/readWorkload";
 import { own } from "../../../config/commands";
 import { PORT_TAKEN } from "../../../openbao/config/clusterAddress";
 import { usesProxy, routeBypassingProxy } from "../../../openbao/config/joinRoute";
+import { admitPeers, deniesPeer, describeDenial, POD_RANGE } from "../../../openbao/config/proxyProtocol";
+import { describeMixedTls, mixedTlsRemedy } from "../../diagnosis/listenerRemedies";
 import { podHost } from "../../../openbao/config/retryJoin";
 import { missingVotePaths, VOTE_PATHS } from "../../../openbao/raftVotes";
 import { clientServices, isUnprotected } from "../../availability/clientServices";
 import { protectClients } from "../../availability/protectClients";
-import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded } from "../../derived/progress";
+import { hasLeftOldStore, isDown, migrationHasBegun, hasLanded, server0 } from "../../derived/progress";
 import { userServiceValues } from "../../derived/servicePlan";
 import { valueOr } from "../../read/observed";
 import { withFollowersDue } from "../shared/withFollowersDue";
@@ -96,12 +98,32 @@ export const followerChecks: readonly Check[] = [
     waivable: true,
     followersOnly: true,
     examines:
-      "the listeners' addresses in the server config, the ports of sidecars, and BAO_CLUSTER_ADDR of the server's container",
+      "the listeners' addresses, TLS and admitted peers in the server config, the ports of sidecars, and BAO_CLUSTER_ADDR of the server's container",
     judge: withFollowersDue((state, config) => {
       const { serverConfig, statefulSet } = state;
       const expected =
         "a listener that other pods can reach, and each pod's own name with port 8201 as its cluster address";
-      const listener = valueOr(serverConfig, undefined)?.unreachable;
+      const { unreachable: listener, mixedTls, admittedPeers } = valueOr(serverConfig, undefined) ?? {};
+      if (mixedTls !== undefined)
+        return fail(
+          describeMixedTls(mixedTls),
+          "TLS on both listeners or on neither",
+          mixedTlsRemedy(mixedTls, state, config, restartServer(config, state)),
+        );
+      // The first server's address stands for the followers'. Step network-probe tests an address on each node.
+      const [first] = valueOr(state.pods, []);
+      if (first?.podIP !== undefined && deniesPeer(admittedPeers, first.podIP, first))
+        return fail(
+          describeDenial(`the pods' addresses, such as ${first.podIP}, from which followers join`),
+          "a listener that admits the other servers",
+          [
+            admitPeers(POD_RANGE),
+            applyValues(config),
+            // The cutover restarts a server on file storage before any follower joins.
+            ...(server0(state)?.seal.storageType === "file" ? [] : restartServer(config, state)),
+            ...stayWithOneNode(),
+          ],
+        );
       const sidecar = valueOr(statefulSet, undefined)?.sidecarOnClusterPort;
       const isListener = listener?.endsWith(PORT_TAKEN) === true;
       if (isListener || sidecar !== undefined) {

@@ -70,18 +70,22 @@ export const versionChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     blocksOtherChecks: true,
-    examines: "tls_disable of the API listener in the server config, compared with the config key tls",
+    examines: "tls_disable of the listener that a port-forward reaches, compared with the config key tls",
     judge: (state, { tls }) => {
       const expected =
         "openbao-migration:tls set exactly if the listener uses TLS, and a listener that does not require client certificates";
       if (isDataMigrated(state)) return notApplicable("the data is on Raft already");
       return judgeObserved(state.serverConfig, expected, (server) => {
-        if (server?.tls === undefined) return notApplicable("no listener is known");
-        const found = `TLS is ${server.tls ? "on" : "off"}, openbao-migration:tls is ${tls === undefined ? "not set" : "set"}`;
-        if (!server.tls && tls !== undefined)
+        if (server?.forwardedTls === undefined) return notApplicable("no listener is known");
+        const hasTls = server.forwardedTls;
+        // The verdict is never "pass" for such listeners, because a single server may have a waiver for this check.
+        if (server.mixedTls !== undefined)
+          return notApplicable("only one of two listeners uses TLS (see check server-addresses)");
+        const found = `TLS is ${hasTls ? "on" : "off"}, openbao-migration:tls is ${tls === undefined ? "not set" : "set"}`;
+        if (!hasTls && tls !== undefined)
           return fail(found, expected, ["Remove the config key tls:", removeConfig("tls")]);
-        if (server.tls && tls === undefined) return fail(found, expected);
-        if (server.tls && server.clientCerts === true)
+        if (hasTls && tls === undefined) return fail(found, expected);
+        if (hasTls && server.clientCerts === true)
           return fail(
             "tls_require_and_verify_client_cert: this program has no client certificate",
             expected,

@@ -10,7 +10,10 @@ import {
 import { ServerConfigError } from "../../../openbao/config/hclTokens";
 import { placeholderInAudit } from "../../../openbao/config/chartPlaceholders";
 import { hasStorage, mergedConfig } from "../../../openbao/config/mergedConfig";
+import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener";
+import { admittedPeers } from "../../../openbao/config/proxyProtocol";
 import {
+  apiListener,
   auditDevices,
   listenerTls,
   assertRaftCompatible,
@@ -64,6 +67,11 @@ export interface ServerConfigView {
   readonly standbyReads: StandbyReadsSetting;
   readonly cache: CacheSetting;
   readonly tls?: boolean;
+  /** True if the listener that this program reaches uses TLS. */
+  readonly forwardedTls?: boolean;
+  readonly mixedTls?: MixedTls;
+  /** The only peers that the followers' listener admits, if it denies the others. */
+  readonly admittedPeers?: readonly string[];
   /** True if the listener requires client certificates. */
   readonly clientCerts?: boolean;
   /** The path of the listener's TLS certificate file. */
@@ -135,7 +143,10 @@ export function serverConfigView(
     standbyReads: standbyReadsSetting(rendered === "" ? whole : running),
     cache: cacheSetting(rendered === "" ? whole : running),
     tls: attempt(() => listenerTls(whole).enabled).value,
-    clientCerts: attempt(() => listenerTls(whole).requireClientCert).value,
+    forwardedTls: attempt(() => forwardedTls(whole).enabled).value,
+    mixedTls: attempt(() => mixedTls(rendered === "" ? whole : running)).value,
+    admittedPeers: attempt(() => admittedPeers(apiListener(rendered === "" ? whole : running))).value,
+    clientCerts: attempt(() => forwardedTls(whole).requireClientCert).value,
     certFile: attempt(() => listenerTls(whole).certFile).value,
     joinCa: attempt(() => {
       const listener = listenerTls(whole);

@@ -6,6 +6,7 @@ import { statefulSetView, type PodView } from "../../../cluster/readWorkload";
 import { clean } from "../../../text/text";
 import { configBlocks, field } from "../../../openbao/config/configBlocks";
 import { hasFurtherConfig } from "../../../openbao/config/configFiles";
+import { forwardedTls, mixedTls, type MixedTls } from "../../../openbao/config/forwardedListener";
 import { listenerTls, sourceStorage } from "../../../openbao/config/serverConfig";
 import { standbyReadsSetting, type StandbyReadsSetting } from "../../../openbao/config/standbyReads";
 import { lacksFileStorage } from "../../../openbao/lacksFileStorage";
@@ -31,7 +32,9 @@ export interface NextPodView {
   readonly storeVolume?: string;
   /** True if the server reads further config files, which may override the storage block of the ConfigMap. */
   readonly hasFurtherConfig?: boolean;
+  /** True if the listener that this program reaches uses TLS. */
   readonly hasTls?: boolean;
+  readonly mixedTls?: MixedTls;
   readonly certFile?: string;
   /** The type of the auto-unseal, such as "transit". */
   readonly autoUnseal?: string;
@@ -141,13 +144,16 @@ function nextPodView(map: KubeObject, set: KubeObject | undefined): NextPodView 
   const text = renderedConfig(map);
   const path = ifUnderstood(() => sourceStorage(text).path);
   const place = set && path !== undefined ? ifUnderstood(() => storePlace(set, path)) : undefined;
-  const tls = ifUnderstood(() => listenerTls(text));
+  const tls = ifUnderstood(() => forwardedTls(text));
+  const certFile = tls?.enabled === true ? tls.certFile : ifUnderstood(() => listenerTls(text).certFile);
+  const mixed = ifUnderstood(() => mixedTls(text));
   const seal = ifUnderstood(() => autoUnsealOf(text));
   return {
     ...(place?.mount && place.on !== "pod" && { storeVolume: place.mount.name }),
     ...(set && { hasFurtherConfig: hasFurtherConfig(set) }),
     ...(tls && { hasTls: tls.enabled }),
-    ...(tls?.certFile !== undefined && { certFile: clean(tls.certFile) }),
+    ...(mixed && { mixedTls: mixed }),
+    ...(certFile !== undefined && { certFile: clean(certFile) }),
     ...(seal !== undefined && { autoUnseal: clean(seal) }),
     configChangedAt: configChangedAt(map),
     standbyReads: standbyReadsSetting(text),
