@@ -81,7 +81,7 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   network: [
     ["talos-firewall",       "talosFirewall",     "",     EVERY,    "H4 F44",
       onlyIf("talos.nodes", ({ talos }) => (talos?.nodes.length ?? 0) > 0)],
-    ["network-probe",        "networkProbe",      "",     EVERY,    "H4 F44 F45 F46 F49 I10 I42"],
+    ["network-probe",        "networkProbe",      "",     EVERY,    "H4 F44 F45 F46 F49 I31 I10 I42"],
   ],
   backup: [
     ["inventory-backup",     "backupInventory",   "keys", SOURCE,   "H2 I48"],

@@ -576,8 +576,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "List each pod's address in `retry_join`.",
   ],
   I31: [
-    "A follower joins but stays sealed, because the leader cannot reach the follower's `cluster_addr`.",
-    "Allow port 8201, and make sure that the pod's own DNS name resolves.",
+    "A follower joins but stays sealed, because the leader cannot reach the follower's `cluster_addr`. Or the leader's listener does not accept the follower.",
+    "Allow port 8201, and make sure that the pod's own DNS name resolves. The listener must admit the pods' addresses.",
   ],
   I32: [
     "A node that has old Raft data never tries to join again, and the voters cannot reach it if its address has changed.",

@@ -2,6 +2,7 @@
 // only the restricted directions.
 // After: probe pods under the server's network policies have reached each other across the nodes on ports 8200 and 8201,
 // the running server by its DNS name, and the API server. With one Raft node, only the API server is tested.
+// They connect to the running server only if its listeners are known to admit every peer.
 // Under NetworkPolicies, they have first waited until those were in force, for at most 20 seconds.
 // The probe pods and their temporary policies are removed. The step runs again if a policy for the server changes.
 import type { V1Node } from "@kubernetes/client-node";

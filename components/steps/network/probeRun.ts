@@ -20,7 +20,9 @@ import type { StepContext } from "../../run/step";
 import type { StepInput } from "../../run/stepInput";
 import { podsPath } from "../../cluster/paths";
 import { until, adviseOnTimeout } from "../../run/until";
-import { findPod, readStatefulSet } from "../../server/serverPods";
+import { readPodConfig, type PodConfig } from "../../openbao/podListeners";
+import { admitsEveryPeer, requireFollowersAdmitted } from "./probedServer";
+import { readStatefulSet } from "../../server/serverPods";
 import { addProbePolicies, type ProbeAccess } from "./probeAccess";
 
 /** The results of the client pods that test the network connections for Raft. */
@@ -79,7 +81,9 @@ export async function startProbes(
   const addresses = running.map((pod) => bracketed(pod?.status?.podIP ?? ""));
   const statefulSet = await withImageUser(ctx.kube, await readStatefulSet(ctx));
   const needsDns = ctx.input.replicas > 1;
-  const server = needsDns && reachesServer ? await runningServer(ctx) : undefined;
+  const podConfig = needsDns ? await readPodConfig(ctx.kube, ctx.input, `${ctx.input.release}-0`) : undefined;
+  if (podConfig !== undefined) requireFollowersAdmitted(podConfig, running);
+  const server = podConfig !== undefined && reachesServer ? await runningServer(ctx, podConfig) : undefined;
   await createAll(
     ctx,
     probes.map((probe, i) => {
@@ -127,12 +131,18 @@ async function createAll({ kube, input }: StepContext, pods: readonly V1Pod[]): 
 
 /**
  * Returns the address of the running server, which is the only `retry_join` address that exists before the
- * followers start. Returns undefined while that server is not ready.
+ * followers start. Returns undefined while that server is not ready, or if a connection could close its listener.
  */
-async function runningServer({ kube, input }: StepContext): Promise<NamedServer | undefined> {
-  const pod = await findPod({ kube, input }, `${input.release}-0`);
-  const gone = !isReady(pod) || pod?.metadata?.deletionTimestamp !== undefined;
-  return gone ? undefined : namedServer(input, await joinRoute(kube, input, await readRelease(kube, input)));
+async function runningServer(ctx: StepContext, config: PodConfig): Promise<NamedServer | undefined> {
+  const { kube, input } = ctx;
+  if (!isReady(config.pod) || config.pod?.metadata?.deletionTimestamp !== undefined) return undefined;
+  if (!admitsEveryPeer(config)) {
+    ctx.log(
+      "the probes do not connect to the running server, because it is not known to admit every peer. They test DNS with the API server's name instead",
+    );
+    return undefined;
+  }
+  return namedServer(input, await joinRoute(kube, input, await readRelease(kube, input)));
 }
 
 /**

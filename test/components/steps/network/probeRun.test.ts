@@ -92,6 +92,50 @@ describe("a pool with fewer nodes than servers (I42)", () => {
   });
 });
 
+describe("the probe of a server whose listener uses the PROXY protocol", () => {
+  function withListener(behavior: string, list: string, metadata: object = {}): StepFixture {
+    const fixture = cluster({ drops: () => false, resolves: true });
+    const config = `listener "tcp" {
+      address = "[::]:8200"
+      proxy_protocol_behavior = "${behavior}"
+      proxy_protocol_authorized_addrs = "${list}"
+    }`;
+    fixture.kube.put("/api/v1/namespaces/openbao/configmaps/openbao-config", {
+      metadata,
+      data: { "extraconfig-from-values.hcl": config },
+    });
+    return fixture;
+  }
+
+  /** Returns the number of probe pods that were told to connect to the running server. */
+  function connecting({ kube }: StepFixture): number {
+    return kube.writesTo(PODS).filter(({ body }) => JSON.stringify(body).includes("openbao-0.")).length;
+  }
+
+  it("connects to the server if it admits every peer", async () => {
+    const fixture = withListener("allow_authorized", "192.0.2.0/24");
+    await fixture.run(networkProbe);
+    assert.equal(connecting(fixture), 3);
+  });
+
+  it("refuses without connecting if the list lacks the addresses of one node's pods", async () => {
+    const fixture = withListener("deny_unauthorized", "127.0.0.1,10.0.0.0/31");
+    await assert.rejects(fixture.run(networkProbe), { message: /proxy_protocol.* such as 10\.0\.0\.2\./ });
+    assert.deepEqual([connecting(fixture), (await fixture.kube.list(PODS)).length], [0, 1]);
+  });
+
+  it("passes without connecting if the list has the pods' addresses", async () => {
+    const fixture = withListener("deny_unauthorized", "127.0.0.1,10.0.0.0/8");
+    assert.deepEqual([(await fixture.run(networkProbe)).result, connecting(fixture)], ["done", 0]);
+  });
+
+  it("passes without connecting if the server was started with an older config", async () => {
+    const managedFields = [{ time: "2099-01-01T00:00:00Z", fieldsV1: { "f:data": {} } }];
+    const fixture = withListener("allow_authorized", "192.0.2.0/24", { managedFields });
+    assert.deepEqual([(await fixture.run(networkProbe)).result, connecting(fixture)], ["done", 0]);
+  });
+});
+
 /** The step holds with these words and leaves no probe; once all is open again, the same step goes on. */
 async function holdsThenResumes(network: Network, says: RegExp): Promise<void> {
   const fixture = cluster(network);
