@@ -49,8 +49,9 @@ read_entry_path() {
   entry_path=${entry_path%.}
 }
 
-# Compares $WORK/source.manifest with the manifest $1, and sets $comparison to one of three words:
-#   intact   The manifests are equal.
+# Compares the entries in OpenBao's own places in $WORK/source.manifest with those in the manifest $1, and sets
+# $comparison to one of three words:
+#   intact   They are equal.
 #   damaged  They differ only by damage.
 #   written  A server may have written to the file storage. There may be damage, too.
 # It lists the damaged paths in $WORK/damaged, and sets $damaged to their number. Each line has the expected
@@ -58,7 +59,9 @@ read_entry_path() {
 # shellcheck disable=SC2034 # The callers read $comparison.
 compare_files() {
   comparison=intact damaged=0
-  ! cmp -s "$WORK/source.manifest" "$1" || return 0
+  ! have_same_own_entries "$WORK/source.manifest" "$1" || return 0
+  own_lines "$1" > "$WORK/own.wanted"
+  own_lines "$WORK/source.manifest" > "$WORK/own.found"
   : > "$WORK/differing"
   comparison=$(awk -v list="$WORK/differing" '
     # GNU sha256sum escapes backslashes and line breaks in a path, and begins that line with a backslash. Busybox does neither.
@@ -73,7 +76,7 @@ compare_files() {
     END {
       for (path in wanted) written = 1
       print (written ? "written" : "damaged")
-    }' "$1" "$WORK/source.manifest")
+    }' "$WORK/own.wanted" "$WORK/own.found")
   while IFS= read -r line; do
     read_entry_path "$line"
     if is_damaged "$entry_path"; then printf '%s\n' "$line"; else comparison=written; fi
@@ -160,7 +163,7 @@ repair_from_incoming() {
   write_manifest "$DATA" "$WORK/source.manifest" || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
   ! matches_incoming_manifest || return 0
   damaged=$(($(cd "$DATA" && manifest_paths "$WORK/source.manifest" | tr '\n' '\0' |
-    LC_ALL=C xargs -0 -r grep -aLE "$ENTRY_PATTERN" 2> /dev/null | wc -l)))
+    LC_ALL=C xargs -0 -r grep -aLE -- "$ENTRY_PATTERN" 2> /dev/null | wc -l)))
   if [ "$damaged" -gt 0 ]; then
     read_store "$KEEP/incoming/vault.db" && write_manifest "$WORK/files" "$WORK/incoming.manifest" || refuse_damaged
     compare_files "$WORK/incoming.manifest"
@@ -175,7 +178,7 @@ repair_from_incoming() {
 # manifest of that store already.
 matches_incoming_manifest() {
   if [ -f "$KEEP/incoming/manifest" ]; then set -- incoming/manifest; else set -- carried.manifest; fi
-  cmp -s "$WORK/source.manifest" "$KEEP/$1"
+  have_same_own_entries "$WORK/source.manifest" "$KEEP/$1"
 }
 
 refuse_damaged() {

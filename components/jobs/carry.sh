@@ -7,6 +7,7 @@
 #   $DATA     The root of the data volume. It contains the file storage, and later Raft's vault.db and raft/.
 #   $KEEP     The folder .openbao-raft-migration on that volume. It contains the marker files.
 #   $WORK     The pod's work folder, which is lost when the pod ends.
+#   entry     A file that storageFiles.sh takes for a storage entry. The user's files are neither read nor changed.
 #   backup    The copy of the file storage that fileCopy.sh made in $KEEP during stage backup.
 #   manifest  A sorted list with one line for each entry: the SHA-256 of its file, and its path.
 #   guard     A text file in the place of vault.db. A server that is configured for Raft cannot start on it.
@@ -109,7 +110,7 @@ EXIT_RAFT_STORE_MISSING=38
 # A second, read-only mount of the data volume.
 SOURCE=/openbao/source
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find grep id ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find grep head id ln mkdir mv readlink rm sed sha256sum sleep sort stat sync tail tr wc xargs
 # shellcheck source=migrate.sh
 . /job/migrate.sh
 # shellcheck source=liveStorage.sh
@@ -119,21 +120,12 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df du find g
 # shellcheck source=carriedFiles.sh
 . /job/carriedFiles.sh
 
-# Runs find on the entries of the file storage in the current folder. The arguments are further tests and
-# actions for find. File storage begins the name of each entry with "_", so other files are skipped, and so
-# are the locks and core/leader/. Error output is discarded, because it would contain the name of an entry.
-find_entries() {
-  list_top_folders . | while IFS= read -r name; do
-    find "$name" -type f -name '_*' ! -path 'core/_migration' ! -path 'core/_lock' ! -path 'core/leader/*' "$@" 2> /dev/null || exit
-  done
-}
-
 # Writes the manifest of the file storage in folder $1 to file $2: one line for each entry, with the SHA-256
 # of its encrypted file and its path. It uses intermediate files, because a pipeline reports only the exit
-# status of its last command.
+# status of its last command. Error output is discarded, because it would contain the name of an entry.
 # shellcheck disable=SC2002 # The reason for cat is given below.
 write_manifest() {
-  (cd "$1" && find_entries -print0 > "$2.files" && cat "$2.files" | xargs -0 -r sha256sum > "$2.sums" 2> /dev/null) &&
+  (cd "$1" && find_data_entries -print0 > "$2.files" && cat "$2.files" | hash_entries > "$2.sums") 2> /dev/null &&
     # The list is piped through cat on purpose. If BusyBox's xargs reads the file directly, the commands that it
     # starts move the shared file offset, and xargs gets truncated names.
     [ "$(tr -cd '\0' < "$2.files" | wc -c)" -eq "$(wc -l < "$2.sums")" ] && sort "$2.sums" > "$2"
@@ -148,9 +140,9 @@ write_source_manifest() {
     return
   fi
   (cd "$DATA" && {
-    find_entries -newer "$KEEP/backup.begun" -print0 | xargs -0 -r sha256sum
-    find_entries ! -newer "$KEEP/backup.begun" -print |
-      awk 'FILENAME == ARGV[1] { line[substr($0, 67)] = $0; next } { if ($0 in line) print line[$0]; else print }' "$KEEP/backup.manifest" -
+    find_data_entries -newer "$KEEP/backup.begun" -print0 | hash_entries
+    find_data_entries ! -newer "$KEEP/backup.begun" -print |
+      awk 'FILENAME == ARGV[1] { line["./" substr($0, 67)] = $0; next } { if ($0 in line) print line[$0]; else print }' "$KEEP/backup.manifest" -
   }) 2> /dev/null | sort > "$1"
 }
 
@@ -159,10 +151,7 @@ write_source_manifest() {
 # both the order and the numbers. It also contains the paths of .temp files, because a separate pass over all files
 # would add seconds to the outage.
 write_timestamps() {
-  list_top_folders "$DATA" | while IFS= read -r name; do
-    find "$DATA/$name" -type f -name '_*' '(' ! -name '*.temp' -o -print ')' \
-      -exec stat -c '%s %Y %Z' '{}' + 2> /dev/null
-  done | sort > "$1"
+  on_volume find_entries '(' ! -name '*.temp' -o -print ')' -exec stat -c '%s %Y %Z' '{}' + 2> /dev/null | sort > "$1"
 }
 
 # Lists the entries and folders below the current folder that have changed since the backup copy, which synced
@@ -170,9 +159,9 @@ write_timestamps() {
 changed_since_backup() {
   # Busybox's find compares whole seconds, so the comparison is with a slightly earlier time.
   begun=$(stat -c %Y "$KEEP/backup.begun") && touch -d "@$((begun - 2))" "$WORK/since" || return 1
-  list_top_folders . | while IFS= read -r name; do
-    find "$name" -newer "$WORK/since" '(' -type d -o -name '_*' ')' -print0 || exit
-  done
+  find_in_storage -newer "$WORK/since" '(' -type d -o -name '_*' ')' -print0 || return
+  # An own folder that also holds the user's files is not among the paths that find has searched.
+  for name in $OWN_FOLDERS; do [ ! -d "$name" ] || printf '%s\0' "$name"; done
 }
 
 # Each sync of a single file waits for the disk. Above this number, one sync of the whole file system is faster.
@@ -222,9 +211,26 @@ has_oversized_entry() {
   awk -v limit="$limit" '$1 * 3 / 4 + 33 * 1024 > limit + 0 { found = 1 } END { exit !found }' "$WORK/stamps"
 }
 
+# Succeeds if an entry outside OpenBao's own places was added or changed after an earlier copy to Raft.
+has_new_outside_entries() {
+  [ -s "$OUTSIDE" ] && outside_lines "$WORK/source.manifest" |
+    awk 'FILENAME == ARGV[1] { carried[$0]; next } !($0 in carried) { found = 1 } END { exit !found }' "$KEEP/carried.manifest" -
+}
+
+# Copies $VIEW to Raft. migrate fails at some of the user's files that lie deep between the entries, such as a dangling
+# link. They are rare, and a search would prolong every outage, so they are only hidden from it after a failure.
+copy_view_to_raft() {
+  ! run_migrate /job/forth.hcl "$WORK/forth.log" || return 0
+  on_volume find_between_entries ! -path "*$LINE_BREAK*" 2> /dev/null > "$WORK/between"
+  [ -s "$WORK/between" ] || return 1
+  while IFS= read -r path; do omit_from_view "${path#./}" 2> /dev/null || return 1; done < "$WORK/between"
+  rm -rf "$WORK/raft" && mkdir "$WORK/raft" && run_migrate /job/forth.hcl "$WORK/forth.log"
+}
+
 # --- 1. Examine what an earlier run has left ---
 require_access "$EXIT_FOLDER_NOT_ACCESSIBLE"
 mkdir -p "$KEEP"
+classify_volume || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
 complete_promotion
 if [ -f "$KEEP/carried" ] && has_fence && [ ! -e "$DATA/vault.db" ] && [ ! -f "$KEEP/promoting" ]; then
   finish "$EXIT_RAFT_STORE_MISSING" '{"problem":"raft-store-missing"}'
@@ -241,7 +247,7 @@ if [ -f "$KEEP/carried" ] && [ -f "$DATA/vault.db" ] && [ -f "$DATA/raft/raft.db
   repair_files "$DATA/vault.db"
   # A run that was killed just before its end leaves these markers behind.
   rm -rf "$KEEP/promoting" "$KEEP/incoming" "$KEEP/guard"
-  if [ "$comparison" != written ]; then
+  if [ "$comparison" != written ] && ! has_new_outside_entries; then
     # An earlier release of this program may have made the Raft store without syncing the file storage.
     flush_entries
     set_fence
@@ -275,7 +281,7 @@ flush_pid=$!
 # --- 2. Copy the entries to Raft ---
 # migrate reads a view of the file storage: a folder of symbolic links, in which entries can be replaced or
 # added.
-build_view "$SOURCE"
+build_view_of_volume "$SOURCE"
 if [ "${TABLES:-}" = repaired ]; then
   # The mount tables that the trial migration has repaired on a copy of the data are valid only if nobody has
   # changed a mount since.
@@ -297,14 +303,14 @@ fi
 started=$(date +%s)
 mkdir -p "$WORK/raft" "$WORK/back"
 : > "$WORK/forth.log"
-run_migrate /job/forth.hcl "$WORK/forth.log" &
+copy_view_to_raft &
 migrate_pid=$!
 
 # While migrate runs, record the size and timestamps of each entry. If somebody writes an entry after this
 # point, either the manifests or the second list of timestamps will show it.
 write_timestamps "$WORK/stamps" || finish "$EXIT_MANIFEST_FAILED" '{"problem":"manifest-failed"}'
 zero=$(grep -c '^0 ' "$WORK/stamps" || true)
-temp=$(grep '[.]temp$' "$WORK/stamps" | filter_crash_leftovers "$DATA" | wc -l)
+temp=$(cd "$DATA" && grep '[.]temp$' "$WORK/stamps" | filter_crash_leftovers . | wc -l)
 [ "$zero" -eq 0 ] && [ "$temp" -eq 0 ] || finish "$EXIT_DAMAGED_ENTRIES" "{\"problem\":\"damaged-entries\",\"zeroByte\":$zero,\"temp\":$temp}"
 total=$(grep -c '^[0-9]' "$WORK/stamps")
 echo "@total $total"

@@ -10,7 +10,7 @@
 #
 # Marker files in $KEEP, in the order in which they are written
 #   outgoing/         The new file storage.
-#   outgoing.folders  The names of its top-level folders.
+#   outgoing.folders  The names of OpenBao's own folders in it.
 #   returning         The new file storage is verified and on the disk. It lists the number of entries, and the folders to exchange.
 # It reads carried, carried.sum and carried.raft (carry.sh), guard (guardFiles.sh), and file-tables/
 # (trialBack.sh).
@@ -23,6 +23,16 @@ EXIT_TABLES_CHANGED=26
 
 # shellcheck source=fromRaft.sh
 . /job/fromRaft.sh
+
+# Removes from $FILES the entries outside OpenBao's own places that nobody has written on Raft. Their files are still on
+# the volume, and may be the user's.
+drop_unchanged_outside_entries() (
+  cd "$FILES" && [ -f "$KEEP/carried.manifest" ] || exit 0
+  LC_ALL=C grep -avE "^[.]/($OWN_PATH)" "$WORK/files.list" | tr '\n' '\0' | hash_entries > "$WORK/outside.manifest"
+  [ -s "$WORK/outside.manifest" ] || exit 0
+  awk 'FILENAME == ARGV[1] { carried[$0]; next } $0 in carried' "$KEEP/carried.manifest" "$WORK/outside.manifest" | manifest_paths |
+    while IFS= read -r path; do [ ! -e "$DATA/$path" ] || printf './%s\0' "$path"; done | xargs -0 -r rm -f
+) 2> /dev/null
 
 carry_back() {
   rm -rf "$KEEP/outgoing"
@@ -47,6 +57,7 @@ carry_back() {
   hash_raft_mount_tables > "$WORK/tables"
   cmp -s "$WORK/tables" "$TABLES/replaced" || finish "$EXIT_TABLES_CHANGED" '{"problem":"tables-changed"}'
   convert_to_file_storage "$TABLES/files"
+  drop_unchanged_outside_entries
   require_space_for_files
   write_manifest "$FILES" "$WORK/files.manifest" &
   cp -R "$FILES" "$KEEP/outgoing" 2> /dev/null || { rm -rf "$KEEP/outgoing" && finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
@@ -58,10 +69,9 @@ carry_back() {
   cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" && [ "$entry_count" -eq "$(find "$FILES" -type f -name '_*' | wc -l)" ] ||
     { rm -rf "$KEEP/outgoing" && finish "$EXIT_COPY_FAILED" '{"problem":"copy-to-volume-differs"}'; }
   # The marker file `returning` lists the number of entries, and then the top-level folders of the old and the
-  # new file storage, which rollbackAside.sh exchanges. Other folders on the volume, such as one for plugins,
-  # stay where they are.
+  # new file storage, which exchange.sh exchanges.
   { echo "$entry_count" && manifest_paths "$WORK/outgoing.manifest" "$WORK/source.manifest" | cut -d/ -f1 | sort -u; } > "$KEEP/returning.partial"
-  list_top_folders "$KEEP/outgoing" > "$KEEP/outgoing.folders"
+  for name in $OWN_FOLDERS; do [ ! -d "$KEEP/outgoing/$name" ] || echo "$name"; done > "$KEEP/outgoing.folders"
   flush "$KEEP/returning.partial" "$KEEP/outgoing.folders" "$KEEP"
   mv "$KEEP/returning.partial" "$KEEP/returning"
   flush "$KEEP"

@@ -8,8 +8,7 @@
 # 3. Copy all entries to backup.partial/. Copy again those that have changed meanwhile, up to three times, and
 #    sync. The folder is removed if the script fails or is terminated.
 # 4. Rename the copy to backup/. An earlier copy is replaced only if the new one has no damaged entry.
-# File storage begins the name of each entry with "_". Other files, such as an audit log, are counted but not
-# copied, because migrate does not read them either.
+# storageFiles.sh says which files are entries. The user's files are not copied.
 #
 # Marker files in $KEEP. Each is first written under a name that begins with backup.partial:
 #   backup/          The copy.
@@ -37,7 +36,7 @@ PARTIAL=$KEEP/backup.partial
 
 # Also require the tools that carry.sh needs for the copy to Raft during the outage, so that a missing tool is
 # found while OpenBao is still available.
-require_tools "$EXIT_MISSING_TOOL" basename cat cmp cp cut date find grep id ln mkdir mv rm sha256sum sleep sort stat sync tail tr wc xargs \
+require_tools "$EXIT_MISSING_TOOL" basename cat cmp cp cut date find grep head id ln mkdir mv rm sha256sum sleep sort stat sync tail tr wc xargs \
   awk df du readlink sed
 # shellcheck source=migrate.sh
 . /job/migrate.sh
@@ -55,10 +54,8 @@ read_only='{"problem":"read-only"}'
 # of its encrypted file and its path.
 # shellcheck disable=SC2317 # It is called through interruptible.
 write_manifest() {
-  (cd "$1" && list_top_folders . | while IFS= read -r name; do
-    # A running server may remove a file between find and sha256sum.
-    find "$name" -type f -name '_*' ! -path 'core/_migration' -print0 2> /dev/null | xargs -0 -r sha256sum 2> /dev/null || true
-  done) | sort > "$2"
+  # A running server may remove a file between find and sha256sum.
+  (cd "$1" && find_entries -print0 | hash_entries) 2> /dev/null | sort > "$2"
 }
 
 # Replaces the earlier backup copy with the complete new one. After a crash, this function can be called
@@ -87,7 +84,6 @@ if [ ! -f "$KEEP/carried" ] && [ ! -f "$KEEP/promoting" ] && [ ! -f "$KEEP/guard
 fi
 
 require_readable_entries "$EXIT_CANNOT_READ" "$EXIT_LINE_BREAK_IN_NAME"
-others=$(find_in_storage -type f ! -name '_*' 2> /dev/null | wc -l)
 
 # The volume needs room for the backup copy and a margin. Later it also needs bytes for the Raft store, and
 # inodes for the copy of the trial migration (hazard F33). An earlier backup copy is gone by then.
@@ -119,7 +115,7 @@ copy_differences() {
 # Writes the manifest of those entries in folder $1 that $WORK/again lists to file $2.
 # shellcheck disable=SC2317 # It is called through interruptible.
 write_recent_manifest() {
-  (cd "$1" && sort -u "$WORK/again" | tr '\n' '\0' | xargs -0 -r sha256sum) > "$2" 2> /dev/null || true
+  (cd "$1" && sort -u "$WORK/again" | tr '\n' '\0' | xargs -0 -r sha256sum --) > "$2" 2> /dev/null || true
 }
 
 # The first round compares every entry. Up to two more compare only those that differed, or have been written meanwhile.
@@ -128,7 +124,7 @@ interruptible write_manifest "$PARTIAL" "$WORK/copy"
 copy_differences "$WORK/source" "$WORK/copy"
 for _ in 2 3; do
   [ "$changed" -gt 0 ] || break
-  find_in_storage -type f -name '_*' -newer "$PARTIAL.begun" 2> /dev/null | cut -c"$((${#DATA} + 2))"- >> "$WORK/again"
+  on_volume find_entries -newer "$PARTIAL.begun" 2> /dev/null | cut -c3- >> "$WORK/again"
   interruptible write_recent_manifest "$DATA" "$WORK/recent.source"
   interruptible write_recent_manifest "$PARTIAL" "$WORK/recent.copy"
   copy_differences "$WORK/recent.source" "$WORK/recent.copy"
@@ -157,4 +153,4 @@ if [ "$((zero + malformed + temp))" -eq 0 ] || [ ! -f "$KEEP/backup.manifest" ];
   flush "$KEEP"
   publish
 fi
-finish "$EXIT_OK" "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$changed,\"zeroByte\":$zero,\"malformed\":$malformed,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"foreign\":$others,\"freeKiB\":$free}"
+finish "$EXIT_OK" "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$changed,\"zeroByte\":$zero,\"malformed\":$malformed,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"freeKiB\":$free}"

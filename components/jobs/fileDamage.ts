@@ -5,7 +5,7 @@ import type { RemedyPart } from "../config/remedy";
 import type { Facts, StepContext } from "../run/step";
 import { amount } from "../text/text";
 
-/** ENTRY_PATTERN of migrate.sh, for a whole line. */
+/** ENTRY_PATTERN of storageFiles.sh, for a whole line. */
 const ENTRY_LINE =
   '^[{]"Value":(null|"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]([AQgw]=|[A-Za-z0-9+/][AEIMQUYcgkosw048])=)?")[}]$';
 
@@ -31,7 +31,8 @@ export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
 }
 
 export const UNREADABLE_FILES: [text: string, hazard: string] = [
-  "the file storage has files or folders that the server's user cannot read, broken links, or names with two dots in a row. They would stop the migration during the outage. Check their owner and the disk, and move such links and names off the volume",
+  "the file storage has files or folders that the server's user cannot read, symbolic links in the place of its folders or entries, or a link or a name with two dots that has a line break in its path. " +
+    "The migration would miss entries, or stop during the outage. Check their owner and the disk, replace each such link with what it leads to, and remove such line breaks",
   "F20",
 ];
 

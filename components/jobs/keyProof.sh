@@ -26,7 +26,7 @@ SLICE=3000
 # the keyring.
 exec > /dev/null
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cut df find grep head id sed sha256sum sort stat tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cut df find grep head id mv sed sha256sum sort stat tail tr wc xargs
 
 # shellcheck source=migrate.sh
 . /job/migrate.sh
@@ -40,10 +40,10 @@ read_value() {
 
 # Prints the bytes of the largest entry, and the KiB of all entries. A secret that is too large for a Raft
 # entry may have been written since the backup copy (hazard I13).
-measure_entries() {
-  find_in_storage -type f -name '_*' -print0 2> /dev/null | xargs -0 -r stat -c '%s %b' 2> /dev/null |
+measure_entries() (
+  cd "$DATA" && find_entries -print0 2> /dev/null | xargs -0 -r stat -c '%s %b' 2> /dev/null |
     awk '{ n += $2; if ($1 > m) m = $1 } END { printf "%.0f %.0f", m, n / 2 }'
-}
+)
 
 require_access "$EXIT_FOLDER_NOT_ACCESSIBLE"
 [ -f "$DATA/core/_keyring" ] || finish "$EXIT_NO_KEYRING" '{"problem":"no-keyring"}'

@@ -35,7 +35,7 @@ stop_child() {
 # Sets $used and $used_inodes to the KiB and the inodes that a copy of the file storage takes.
 # shellcheck disable=SC2034 # The callers read both.
 measure_storage() {
-  sizes=$(find_in_storage '(' -type d -o -name '_*' ')' -print0 2> /dev/null | xargs -0 -r stat -c %b 2> /dev/null |
+  sizes=$(cd "$DATA" && find_in_storage '(' -type d -o -name '_*' ')' ! -path '*..*' -print0 2> /dev/null | xargs -0 -r stat -c %b 2> /dev/null |
     awk '{ n += $1 } END { printf "%.0f %d", n / 2, NR }')
   used=${sizes% *} used_inodes=${sizes#* }
 }
@@ -46,34 +46,40 @@ measure_storage() {
 copy_listed_entries() {
   while IFS= read -r path; do
     [ -f "$DATA/$path" ] || continue
-    [ -d "$1/${path%/*}" ] || mkdir -p "$1/${path%/*}" || return 1
+    target=$1/$path
+    [ -d "${target%/*}" ] || mkdir -p "${target%/*}" || return 1
     # GNU cp would skip a file that the server replaces at this moment.
-    cat < "$DATA/$path" > "$1/$path" || [ "$(count_real_errors "$WORK/copy.errors")" -eq 0 ] || return 1
+    cat < "$DATA/$path" > "$target" || [ "$(count_real_errors "$WORK/copy.errors")" -eq 0 ] || return 1
   done 2> "$WORK/copy.errors"
 }
 
 # Prints the paths of the entries that the copy in folder $1 lacks.
 list_missing_entries() {
   find "$1" -type f -name '_*' 2> /dev/null | cut -c"$((${#1} + 2))"- > "$WORK/copied"
-  find_in_storage -type f -name '_*' 2> /dev/null | cut -c"$((${#DATA} + 2))"- |
+  on_volume find_entries 2> /dev/null | cut -c3- |
     awk 'FILENAME == ARGV[1] { copied[$0]; next } !($0 in copied)' "$WORK/copied" -
 }
 
 # Copies the entries to the empty folder $1, and fails unless the copy is complete. $2 is "links" for hard links,
 # or "files".
 copy_storage() {
-  list_top_folders "$DATA" > "$WORK/folders"
-  while IFS= read -r top; do
-    options=-al
+  classify_volume || return
+  # Single files are left to copy_listed_entries.
+  while IFS= read -r root; do
+    [ -d "$DATA/$root" ] || continue
+    options=-al target=$1/$root
     if [ "$2" = files ]; then
-      # Other files, such as an audit log, could fill the volume, so the entries beside them are copied one by one.
-      [ "$(find "$DATA/$top" '(' -type l -o -type f ! -name '_*' ')' 2> /dev/null | wc -l)" -eq 0 ] || continue
+      # The user's files could fill the volume, so the entries beside them are copied one by one.
+      [ "$(cd "$DATA/$root" 2> /dev/null && find_between_entries 2> /dev/null | wc -l)" = 0 ] || continue
       # Without -L, BusyBox takes a new file that has the inode number of a deleted one for a hard link to it.
       options=-RL
     fi
-    interruptible cp "$options" "$DATA/$top" "$1/" 2> "$WORK/copy.errors" ||
+    [ -d "${target%/*}" ] || mkdir -p "${target%/*}" || return 1
+    interruptible cp "$options" "$DATA/$root" "${target%/*}/" 2> "$WORK/copy.errors" ||
       { [ "$?" -eq 1 ] && [ "$(count_real_errors "$WORK/copy.errors")" -eq 0 ]; } || return 1
-  done < "$WORK/folders"
+  done < "$ROOTS"
+  # Remove the hard links to the user's files. A test server would list them as entries.
+  (cd "$1" && find_between_entries -print0 | xargs -0 -r rm -rf) 2> /dev/null || return 1
   # cp can miss an entry that the server replaces at the wrong moment.
   interruptible list_missing_entries "$1" > "$WORK/missing" && copy_listed_entries "$1" < "$WORK/missing"
 }

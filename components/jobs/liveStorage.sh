@@ -12,29 +12,43 @@ count_real_errors() {
   grep -acviE '(no such file( or directory)?|stale (nfs )?file handle|replaced while being copied)$' "$1" || true
 }
 
-# Runs find, with the given tests and actions, on each top-level folder of the file storage. The exit status is
+# Runs the given command, which is one of the find functions of storageFiles.sh, on the data volume. The exit status is
 # ignored, because find also fails if the server deletes a file meanwhile.
-find_in_storage() {
-  list_top_folders "$DATA" | while IFS= read -r name; do
-    find "$DATA/$name" ! -path "$DATA/core/_migration" "$@" || true
-  done
+on_volume() (
+  cd "$DATA" && "$@" || true
+)
+
+# Succeeds if the symbolic link $1, which is in one of OpenBao's own places, may lead a server to entries. A link that
+# leads nowhere in this pod can lead to another volume in the server's pod.
+hides_entries() {
+  if [ -d "$1" ]; then
+    [ -n "$(find "$1/" -type f -name '_*' 2> /dev/null | head -n 1)" ]
+  elif [ -e "$1" ]; then
+    case ${1##*/} in _*) return 0 ;; *) return 1 ;; esac
+  else
+    # shellcheck disable=SC2254 # UUID_GLOB is meant as a pattern.
+    case $1 in */$UUID_GLOB | */sys/expire | */sys/policy | */sys/token) return 0 ;; *) is_own_folder "${1#./}" ;; esac
+  fi
 }
 
-# Prints one word for each file at which the copy to Raft would fail. It leaves .temp files to
+# Prints one word for each file at which the copy to Raft would fail, or which it would miss. It leaves .temp files to
 # filter_crash_leftovers.
 # shellcheck disable=SC2002 # BusyBox's xargs must not read a file directly (see write_manifest in carry.sh).
-classify_files() {
-  find_in_storage -type f -name '_*' ! -name '*.temp' -print0 > "$WORK/entries"
+classify_files() (
+  cd "$DATA" && classify_volume || { echo unreadable && exit; }
+  find_entries ! -name '*.temp' -print0 > "$WORK/entries" || true
   cat "$WORK/entries" | xargs -0 -r stat -c %s | sed -n 's/^0$/empty/p'
   cat "$WORK/entries" | xargs -0 -r grep -alvE "$ENTRY_PATTERN\$" | sed 's/.*/malformed/'
   # carry.sh verifies its copy with manifests that have one line for each entry.
   tr -cd '\n' < "$WORK/entries" | sed 's/.*/line-break/'
-  # migrate also fails at a dangling symbolic link and at a name with two dots in a row, even if the file is
-  # not an entry. A server creates neither, except in the .temp file for a name that ends in a dot.
-  find_in_storage '(' -type l -o -name '*..*' ! -name '_*..temp' ')' | while IFS= read -r path; do
-    case ${path##*/} in *..*) echo unreadable ;; *) [ -e "$path" ] || echo unreadable ;; esac
+  # migrate fails at a dangling link and at a name with two dots in a row. carry.sh can hide those from it, unless their
+  # path has a line break.
+  find_in_storage '(' -type l -o -name '*..*' ')' -print0 > "$WORK/odd" || true
+  tr -cd '\n' < "$WORK/odd" | sed 's/.*/unreadable/'
+  tr '\0' '\n' < "$WORK/odd" | while IFS= read -r path; do
+    if [ -L "$path" ] && hides_entries "$path"; then echo unreadable; fi
   done
-}
+)
 
 # Reads every entry, and counts the files that are empty ($zero), are not in the format that a server writes
 # ($malformed), cannot be read ($unreadable), or have a line break in their path ($line_breaks).
@@ -58,6 +72,6 @@ require_readable_entries() {
 
 # Prints the number of .temp files that a crash has left behind. The arguments are tests for find, which must
 # exclude the files that the server is writing now.
-count_crash_leftovers() {
-  find_in_storage -type f -name '_*.temp' "$@" 2> /dev/null | filter_crash_leftovers "$DATA" | wc -l
-}
+count_crash_leftovers() (
+  cd "$DATA" && find_entries -name '*.temp' "$@" 2> /dev/null | filter_crash_leftovers . | wc -l
+)

@@ -4,28 +4,44 @@
 #
 # Marker files in $KEEP: it reads raft-tls and raft-tls.sum (trial.sh), and writes none.
 
+# shellcheck source=storageFiles.sh
+. /job/storageFiles.sh
+
 # The view is a folder of symbolic links to the entries of a file storage. migrate can write its lock there,
 # and entries can be omitted or replaced, without any write to the source. Links to the real file storage go
 # through a read-only mount, because migrate deletes every empty entry that it finds, before the script could
 # count it (hazard F20).
 VIEW=$WORK/view
 
-# Matches the one line that a server writes into the file of an entry: a JSON object with a value in base64.
-# fileDamage.ts has the same pattern.
-ENTRY_PATTERN='^[{]"Value":(null|"([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]([AQgw]=|[A-Za-z0-9+/][AEIMQUYcgkosw048])=)?")[}]'
+# Creates a link in the folder $1 of $VIEW to each path on standard input. Each path ends with a zero byte.
+link_into_view() {
+  # shellcheck disable=SC2016 # The inner shell expands its arguments.
+  xargs -0 -r /bin/sh -c 'exec ln -s "$@" "$0/"' "$VIEW/$1"
+}
+
+print_with_zero_byte() { printf '%s\0' "$1"; }
 
 # Builds $VIEW, a folder of symbolic links to the file storage in folder $1, for `bao operator migrate` to
-# read.
+# read. The folder is a copy that this program has made, which contains only entries.
 build_view() {
-  mkdir -p "$VIEW/core"
-  for path in "$1"/*/; do
-    name=$(basename "$path")
-    case $name in lost+found | raft | core) ;; *) ln -s "$1/$name" "$VIEW/$name" ;; esac
-  done
-  for entry in "$1"/core/*; do
-    [ ! -e "$entry" ] || [ -e "$VIEW/core/${entry##*/}" ] || ln -s "$entry" "$VIEW/core/"
-  done
+  mkdir -p "$VIEW" && for_each_child "$1" print_with_zero_byte | link_into_view . && expand_link core
 }
+
+# Builds $VIEW from the entries of the data volume, which is also mounted at $1.
+build_view_of_volume() (
+  classify_volume || exit
+  source_mount=$1 parent=. && set --
+  link_batch() { mkdir -p "$VIEW/$parent" && { [ "$#" -eq 0 ] || ln -s "$@" "$VIEW/$parent/"; }; }
+  while IFS= read -r root; do
+    case $root in */*) next=${root%/*} ;; *) next=. ;; esac
+    if [ "$next" != "$parent" ] || [ "$#" -eq "$BATCH" ]; then
+      link_batch "$@" || exit
+      parent=$next && set --
+    fi
+    set -- "$@" "$source_mount/$root"
+  done < "$ROOTS"
+  link_batch "$@" && expand_link core
+)
 
 # Replaces the symbolic link at path $1 in $VIEW with a real folder that has a link for each child, so that
 # single children can be changed. It does the same for the folders above $1.
@@ -33,10 +49,7 @@ expand_link() {
   case $1 in */*) expand_link "${1%/*}" ;; esac
   [ -L "$VIEW/$1" ] || return 0
   to=$(readlink "$VIEW/$1")
-  rm "$VIEW/$1"
-  mkdir "$VIEW/$1"
-  # The loop variable must not be named "path": shell variables are global, and the callers use that name.
-  for entry in "$to"/*; do [ ! -e "$entry" ] || ln -s "$entry" "$VIEW/$1/"; done
+  rm "$VIEW/$1" && mkdir "$VIEW/$1" && for_each_child "$to" print_with_zero_byte | link_into_view "$1"
 }
 
 # Removes the link at path $1 from $VIEW, so that `bao operator migrate` does not copy that path. The file

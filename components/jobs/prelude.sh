@@ -82,15 +82,6 @@ move_empty_raft_store() {
   flush "$aside" "$DATA"
 }
 
-# Prints the top-level folders of the file storage in folder $1. It skips lost+found, Raft's folder, and
-# hidden folders such as $KEEP.
-list_top_folders() {
-  for path in "$1"/*/; do
-    name=$(basename "$path")
-    case $name in lost+found | raft) ;; *) printf '%s\n' "$name" ;; esac
-  done
-}
-
 # Prints one SHA-256 over the files in which the file storage keeps the issuers of identity tokens, or nothing if it has none.
 hash_issuer_files() (
   cd "$DATA" || exit

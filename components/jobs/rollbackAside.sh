@@ -9,7 +9,7 @@
 #    Refuse if both stores have new writes.
 # 2. With KEEP_WRITES, build a new file storage from Raft if a server has used the Raft store (carryBack.sh).
 #    Otherwise the old file storage will be used, so refuse if it is still damaged.
-# 3. If there is a new file storage, exchange it with the old one, folder by folder. Once the marker
+# 3. If there is a new file storage, exchange it with the old one (exchange.sh). Once the marker
 #    `returning` exists, every run skips steps 1 and 2 and completes this exchange, with or without
 #    KEEP_WRITES.
 # 4. Remove the guard, the fence file and any unfinished copy. Rename Raft's files and the markers of the
@@ -29,7 +29,9 @@ EXIT_BOTH_STORES_USED=27
 EXIT_SOURCE_ON_RAFT=28
 EXIT_MISSING_TOOL=29
 
-require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep id ln mkdir mv rm rmdir sed sha256sum sort stat sync tail tr wc xargs
+require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep head id ln mkdir mv rm rmdir sed sha256sum sort stat sync tail tr wc xargs
+# shellcheck source=migrate.sh
+. /job/migrate.sh
 
 ASIDE=$KEEP/rolled-back/$(cat /job/aside)
 ROLE=$(cat /job/role)
@@ -37,9 +39,7 @@ ROLE=$(cat /job/role)
 # Writes the manifest of the file storage in folder $1 to file $2, with the same entries and format as in
 # carry.sh.
 write_manifest() {
-  (cd "$1" && list_top_folders . | while IFS= read -r name; do
-    find "$name" -type f -name '_*' ! -path 'core/_migration' ! -path 'core/_lock' ! -path 'core/leader/*' -print0 2> /dev/null
-  done | xargs -0 -r sha256sum 2> /dev/null) | sort > "$2"
+  (cd "$1" && find_data_entries -print0 | hash_entries) 2> /dev/null | sort > "$2"
 }
 
 require_access "$EXIT_FOLDER_NOT_ACCESSIBLE"
@@ -57,37 +57,6 @@ move_aside() {
   mkdir -p "$to"
   mv "$1" "$to/"
   moved=$((moved + 1))
-}
-
-# Exchanges the old file storage with the new one in outgoing/. The folder core goes last, because the fence
-# file in the old core keeps a server from starting on a mixture of both.
-exchange() {
-  mkdir -p "$ASIDE/file-storage"
-  { read -r _ && while IFS= read -r name; do [ "$name" = core ] || exchange_folder "$name"; done; } < "$KEEP/returning"
-  exchange_folder core
-}
-
-# Moves the top-level folder $1 of the old file storage aside, and puts the new folder of that name in its
-# place. After a crash, this function can be called again.
-exchange_folder() {
-  old=$ASIDE/file-storage/$1
-  is_new=no
-  while IFS= read -r folder; do [ "$folder" != "$1" ] || is_new=yes; done < "$KEEP/outgoing.folders"
-  if [ "$is_new" = no ] || [ -d "$KEEP/outgoing/$1" ]; then
-    [ -e "$old" ] || [ ! -e "$DATA/$1" ] || mv "$DATA/$1" "$old"
-  fi
-  if [ -d "$KEEP/outgoing/$1" ]; then
-    # A server that started while the folder was missing may have created it again.
-    move_aside "$DATA/$1"
-    mv "$KEEP/outgoing/$1" "$DATA/$1"
-  fi
-  # Move files that are not entries, such as an audit log, back to their original path. OpenBao's standard
-  # folders are not searched for them.
-  case $1 in auth | core | logical | namespaces | sys) return 0 ;; esac
-  [ -d "$old" ] || return 0
-  (cd "$old" && find . -type f ! -name '_*') | while IFS= read -r path; do
-    mkdir -p "$DATA/$1/${path%/*}" && mv "$old/$path" "$DATA/$1/$path"
-  done
 }
 
 # Writes the manifest of the file storage, repairs damage, and sets $comparison as compare_files does.
@@ -108,8 +77,6 @@ comparison=unknown
 facts=
 stray=
 if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning" ]; then
-  # shellcheck source=migrate.sh
-  . /job/migrate.sh
   # shellcheck source=guardFiles.sh
   . /job/guardFiles.sh
   # shellcheck source=carriedFiles.sh
@@ -132,7 +99,7 @@ if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning
     # Refuse only if both stores have new writes. Raft has none if vault.db is still the guard (a placeholder,
     # see guardFiles.sh), or is exactly as carry.sh left it. If vault.db is gone or already moved aside, an
     # earlier run has passed this check.
-    [ "$comparison" = damaged ] || cmp -s "$WORK/source.manifest" "$KEEP/carried.manifest" ||
+    [ "$comparison" = damaged ] || have_same_own_entries "$WORK/source.manifest" "$KEEP/carried.manifest" ||
       [ ! -e "$DATA/vault.db" ] || [ -e "$ASIDE/vault.db" ] || has_guard || sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 ||
       finish "$EXIT_BOTH_STORES_USED" '{"problem":"both-have-been-live"}'
     digest=$(sha256sum < "$WORK/source.manifest" | cut -d' ' -f1)
@@ -144,17 +111,16 @@ if [ "$ROLE" = first ] && [ ! -f "$KEEP/returning" ] && [ ! -f "$ASIDE/returning
     facts=$(repair_facts)
     # Count the empty entries that have no copy to be restored from, because the power failed before carry.sh
     # read them. The server can start despite them.
-    [ "$comparison" = intact ] || empty=$(($(cd "$DATA" && list_top_folders . | while IFS= read -r name; do
-      find "$name" -type f -name '_*' ! -name '*.temp' ! -path 'core/_migration' -size 0 2> /dev/null
-    done | wc -l)))
+    [ "$comparison" = intact ] || empty=$(($(cd "$DATA" && find_entries ! -name '*.temp' -size 0 2> /dev/null | wc -l)))
     [ "${empty:-0}" -eq 0 ] || facts="$facts,\"emptyEntries\":$empty"
   fi
 fi
 
 if [ -f "$KEEP/returning" ]; then
+  # shellcheck source=exchange.sh
+  . /job/exchange.sh
   for name in vault.db raft node-id; do move_aside "$DATA/$name"; done
   exchange
-  flush "$DATA" "$ASIDE" "$ASIDE/file-storage" "$KEEP/rolled-back" "$KEEP/outgoing"
   move_aside "$KEEP/returning"
 fi
 

@@ -16,7 +16,7 @@ export function fileCopyJob({ copyTimeoutSeconds }: Timeouts, node?: string): No
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh", "liveCopy.sh"],
+    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh"],
     graceSeconds: REMOVE_COPY_SECONDS,
     besideServer: true,
     timeoutSeconds: copyTimeoutSeconds,
@@ -52,7 +52,7 @@ export function keyProofJob(
   return {
     name: "openbao-raft-key-proof",
     script: "keyProof.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh"],
+    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh"],
     files: { offset: String(offset) },
     readOnly: true,
     besideServer: true,
@@ -95,6 +95,7 @@ export function trialJob(
     name: TRIAL,
     script: "trial.sh",
     sourcedScripts: [
+      "storageFiles.sh",
       "migrate.sh",
       "liveStorage.sh",
       "liveCopy.sh",
@@ -122,7 +123,7 @@ export function trialBackJob(...args: Parameters<typeof trialJob>): NodeJob {
   return {
     ...job,
     script: "trialBack.sh",
-    sourcedScripts: ["migrate.sh", "serve.sh", "fromRaft.sh"],
+    sourcedScripts: ["storageFiles.sh", "migrate.sh", "serve.sh", "fromRaft.sh"],
   };
 }
 
@@ -232,7 +233,7 @@ export function carryJob(
   return {
     name: "openbao-raft-carry",
     script: "carry.sh",
-    sourcedScripts: ["migrate.sh", "liveStorage.sh", "guardFiles.sh", "carriedFiles.sh"],
+    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "guardFiles.sh", "carriedFiles.sh"],
     files: { ...files, guard: GUARD_TEXT, lock: FENCE },
     sourceAt: "/openbao/source",
     env: { ...(rest.memory !== false && FEWER_COLLECTIONS), ...env },

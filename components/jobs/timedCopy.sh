@@ -19,7 +19,7 @@ timed_beside() {
 
 walk_storage_twice() {
   measure_storage
-  find_in_storage -type f | sort
+  on_volume find_entries | sort
 }
 
 # Copies $VIEW to a Raft store in $WORK/raft, and writes OpenBao's output to the file $1.

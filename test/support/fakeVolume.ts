@@ -4,7 +4,7 @@ import { createHash } from "node:crypto";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { failureTexts } from "../../components/steps/cutover/runMigrateJob";
-import { JobScript, type ScriptRun, type Tools } from "./jobScript";
+import { JobScript, toolsOf, type ScriptRun, type Tools } from "./jobScript";
 import { filesOf } from "./killedJob";
 
 export const KEEP = ".openbao-raft-migration";
@@ -62,6 +62,16 @@ export const KEEP_WRITES: Job = { script: "rollbackAside.sh", env: { KEEP_WRITES
 export function entry(value: string): string {
   return JSON.stringify({ Value: Buffer.from(value).toString("base64") });
 }
+
+/** The sets of tools with which the scripts must work, by their description. */
+export const TOOLSETS: Readonly<Record<string, (job: Job) => Tools | undefined>> = {
+  "the default tools": () => undefined,
+  "GNU's tools": () => ({}),
+  "bash in place of find": ({ script }) => ({
+    shell: ["/bin/bash", "--posix"],
+    only: toolsOf(script).filter((tool) => !["find", "xargs", "cmp"].includes(tool)),
+  }),
+};
 
 export class FakeVolume extends JobScript {
   constructor() {

@@ -109,7 +109,7 @@ export class JobScript {
     return readFileSync(join(this.data, path), "utf8");
   }
 
-  /** Runs the real script; only its fixed folders are moved. `bao` is the body of the fake, `files` lie in /job. */
+  /** Runs the real script; only its fixed folders are moved, and short mount ids are allowed. `bao` is the body of the fake, `files` lie in /job. */
   run(bao: string, files: Readonly<Record<string, string>> = {}, tools?: Tools): ScriptRun {
     const [work, bin, job] = ["work", "bin", "job"].map((name) => join(this.dir, name)) as [
       string,
@@ -127,6 +127,8 @@ export class JobScript {
         .replaceAll("WORK=/scratch", `WORK=${work}`)
         .replaceAll("WORK_FOLDER:-/scratch", `WORK_FOLDER:-${work}`)
         .replaceAll("/scratch-disk", this.disk)
+        // The tests abbreviate the UUID of a mount, as in logical/m1.
+        .replace(/^UUID='(.*)'$/m, "UUID='($1|[a-z][0-9])'")
         .replaceAll(
           "/bin/sh /job/",
           `${(tools === undefined ? SHELL : (tools.shell ?? ["/bin/sh"])).join(" ")} /job/`,

@@ -92,6 +92,7 @@ export async function runTrial(
     ...readJobScripts({
       script,
       sourcedScripts: [
+        "storageFiles.sh",
         "migrate.sh",
         "liveStorage.sh",
         "liveCopy.sh",

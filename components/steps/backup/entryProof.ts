@@ -12,6 +12,7 @@ import type { Mount } from "../../openbao/passiveEngines";
 import { cleanFolders } from "../../openbao/storageEntries/cleanNames";
 import { entryId, readableKeys } from "../../openbao/storageEntries/entryNames";
 import { openEntries } from "../../openbao/storageEntries/openEntries";
+import { outsideOwnPlaces } from "../../openbao/storageEntries/ownPlaces";
 import { entryProofSentence } from "../../run/comparisonLine";
 import { logProgress, Refused, type StepContext } from "../../run/step";
 import { MESSAGE, type MessageKind } from "../../run/stepEvents";
@@ -36,9 +37,10 @@ export class EntryProver {
   /** @param only the mounts whose entries this server has. @default it has the isolated copy, and begins the proof */
   readonly open = async (bao: OpenBao, token: Credential, only?: readonly Mount[]): Promise<void> => {
     const { ctx, mounts } = this;
+    const [isOutside, isClean] = [outsideOwnPlaces(mounts), cleanFolders(mounts)];
     const { opened, unopened } = await openEntries(bao, token, {
       ...(only && { folders: only.map(({ storage }) => `${storage}/`) }),
-      isLeftOut: cleanFolders(mounts),
+      isLeftOut: (folder) => isOutside(folder) || isClean(folder),
       window: await windowFor(ctx.kube, ctx.input.namespace, bao.where),
       progress(count) {
         if (count % PROGRESS_STEP === 0) logProgress(ctx, `${count} storage entries opened`);
@@ -48,7 +50,7 @@ export class EntryProver {
     if (only === undefined) this.unopened.clear();
     this.opened = opened + (only === undefined ? 0 : this.opened);
     const isIssuer = issuerKeys(mounts);
-    for (const key of unopened) if (!isIssuer(key)) this.unopened.add(key);
+    for (const key of unopened) if (!isIssuer(key) && !isOutside(key)) this.unopened.add(key);
   };
 
   /** Returns true if every entry that does not open is one whose loss the user has accepted. */

@@ -97,7 +97,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     const killed = script.run(
       RAFT,
       {},
-      { fakes: { mv: 'case $1 in */outgoing/logical) exit 1 ;; esac; PATH=/usr/bin:/bin mv "$@"' } },
+      { fakes: { mv: 'case $PWD/$1 in */outgoing/logical/*) exit 1 ;; esac; PATH=/usr/bin:/bin mv "$@"' } },
     );
     assert.notEqual(killed.code, 0);
     const other = Object.assign(new JobScript("rollbackAside.sh", FILES), { data: script.data });

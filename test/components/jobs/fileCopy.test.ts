@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chownSync, chmodSync, symlinkSync } from "node:fs";
+import { chownSync, chmodSync } from "node:fs";
 import { join } from "node:path";
 import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
 import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScript";
@@ -32,7 +32,7 @@ const failingGrep = (name: string, error: string): string =>
 
 /** A find that reports this error for a folder below logical. */
 const failingFind = (error: string): string =>
-  `${REAL}; find "$@"; case $1 in *logical) echo "find: canary: ${error}" >&2; exit 1 ;; esac`;
+  `${REAL}; find "$@"; case "$*" in *./logical*-type*) echo "find: canary: ${error}" >&2; exit 1 ;; esac`;
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   it("is none where a copy of an earlier run lies, whole or half: the volume was large enough for it", () => {
@@ -136,7 +136,7 @@ needs("Linux").describe("files on the data volume that are not the file storage'
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("fileCopy.sh");
-    script.put("audit/7c1e/_salt", '{"Value":"c2FsdA=="}');
+    script.put("audit/7c1e0a52-1b7e-4d0c-9a41-5f0e3c2d8b16/_salt", '{"Value":"c2FsdA=="}');
     for (const [path, text] of Object.entries(FOREIGN)) script.put(path, text);
   });
   afterEach(() => {
@@ -154,10 +154,10 @@ needs("Linux").describe("files on the data volume that are not the file storage'
     return done.result;
   }
 
-  it("are counted by the copy, and neither copied nor measured", () => {
+  it("are neither copied nor measured", () => {
     const { result, output } = script.succeeds("exit 1");
-    const { entries, foreign, zeroByte, temp, moving } = result;
-    assert.deepEqual([entries, foreign, zeroByte, temp, moving], [6, 4, 0, 0, 0]);
+    const { entries, zeroByte, temp, moving } = result;
+    assert.deepEqual([entries, zeroByte, temp, moving], [6, 0, 0, 0]);
     assert.ok(Number(result["largest"]) < 100 && Number(result["bytes"]) < 1000, output);
     for (const path of Object.keys(FOREIGN))
       assert.throws(() => script.read(`.openbao-raft-migration/backup/${path}`), path);
@@ -179,10 +179,5 @@ needs("Linux").describe("files on the data volume that are not the file storage'
   it("stay when the file storage is removed (hazard F38)", () => {
     run("carry.sh");
     assert.equal(run("cleanup.sh")["removed"], 6);
-  });
-
-  it("stop stage backup when one is a link that leads nowhere: migrate would stop at it", () => {
-    symlinkSync("/nowhere", join(script.data, "audit/current"));
-    assert.deepEqual(script.run("exit 1").result, { problem: "unreadable-entries", unreadable: 1 });
   });
 });

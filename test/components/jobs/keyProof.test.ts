@@ -73,7 +73,7 @@ needs("Linux").describe("keyProof.sh", () => {
     const read = script.read("../read").split("\n");
     const entries = readdirSync(script.data, { recursive: true }).map(String);
     for (const entry of entries.filter((path) => basename(path).startsWith("_")))
-      assert.ok(read.includes(join(script.data, entry)), `${entry} is not among ${read.join(", ")}`);
+      assert.ok(read.includes(`./${entry}`), `${entry} is not among ${read.join(", ")}`);
   });
 
   it("gives a keyring of 60 terms in slices that make the whole", () => {

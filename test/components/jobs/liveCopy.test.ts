@@ -24,6 +24,9 @@ const TRIAL: Job = {
 };
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };
 
+/** A date that fails once the trial's copy exists. */
+const FAILS_AFTER_COPY = `[ ! -d $DATA/${KEEP}/trial ] || exit 3; ${REAL} exec date "$@"`;
+
 /** A df that reports these total, used and free inodes. */
 const withInodes = (counts: string) => ({
   df: `[ "$1" = -Pi ] || ${REAL} exec df "$@"\necho Filesystem; echo "disk ${counts} - /data"`,
@@ -83,7 +86,9 @@ needs("Linux").describe("work on the volume of a running server (F33)", () => {
     });
 
     it(`${job.script} removes its copy after an unexpected error`, () => {
-      const { code } = run(job, { [job === TRIAL ? "ln" : "sync"]: "exit 3" });
+      const { code } = run(job, {
+        [job === TRIAL ? "date" : "sync"]: job === TRIAL ? FAILS_AFTER_COPY : "exit 3",
+      });
       assert.deepEqual([code, ownFiles()], [3, []]);
     });
   }

@@ -4,8 +4,17 @@ import { once } from "node:events";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { damagedFilesRemedy } from "../../../components/jobs/fileDamage";
-import { BACKUP, CARRY, entry, FakeVolume, KEEP, STORING_BAO, type Job } from "../../support/fakeVolume";
-import { CANCELED, toolsOf, type Tools } from "../../support/jobScript";
+import {
+  BACKUP,
+  CARRY,
+  entry,
+  FakeVolume,
+  KEEP,
+  STORING_BAO,
+  TOOLSETS,
+  type Job,
+} from "../../support/fakeVolume";
+import { CANCELED } from "../../support/jobScript";
 import { needs } from "../../support/needs";
 
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };
@@ -27,15 +36,6 @@ const INTACT = {
   ...Object.fromEntries(
     [0, 1, 2, 3, 200_000].map((size) => [`logical/m1/_a b${size}`, `${entry("ÿ".repeat(size))}\n`]),
   ),
-};
-
-const TOOLSETS: Readonly<Record<string, (job: Job) => Tools | undefined>> = {
-  "the default tools": () => undefined,
-  "GNU's tools": () => ({}),
-  "bash in place of find": ({ script }) => ({
-    shell: ["/bin/bash", "--posix"],
-    only: toolsOf(script).filter((tool) => !["find", "xargs", "cmp"].includes(tool)),
-  }),
 };
 
 /** Writes and deletes entries and their folders as a server does, until it is killed. */
@@ -91,8 +91,15 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
   }
 
   for (const [kind, code, make] of [
-    ["a broken link", 27, () => symlinkSync("/nowhere", join(volume.data, "sys/link"))],
-    ["a name with two dots", 27, () => volume.put("audit/log..1", "text")],
+    [
+      "a link in the place of a folder of OpenBao",
+      27,
+      () => symlinkSync("/nowhere", join(volume.data, "audit")),
+    ],
+    ["a link in the place of the leases", 27, () => symlinkSync("/nowhere", join(volume.data, "sys/expire"))],
+    ["a link to a folder with entries", 27, () => symlinkSync("m1", join(volume.data, "logical/m2"))],
+    ["a link to an entry", 27, () => symlinkSync("_one", join(volume.data, "logical/m1/_link"))],
+    ["a name with two dots and a line break", 27, () => volume.put("logical/m1/a..\nb", "text")],
     ["a name with a line break", 26, () => volume.put("logical/m1/_a\nb", entry("a"))],
   ] as const)
     it(`finds ${kind} that came after the backup copy`, () => {

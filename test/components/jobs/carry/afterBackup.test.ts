@@ -38,7 +38,7 @@ needs("Linux").describe("carry.sh after stage backup", () => {
     script.put("logical/m1/_late", '{"Value":"bGF0ZQ=="}');
     script.removeEntry("logical/m1/deep/_two");
     const result = carried() as { hashed: string[]; entries?: number; manifest?: string };
-    assert.deepEqual(result.hashed, ["logical/m1/_late", "logical/m1/_one"]);
+    assert.deepEqual(result.hashed, ["./logical/m1/_late", "./logical/m1/_one"]);
     assert.equal(result.entries, 5);
     assert.equal(result.manifest, digestAnew());
   });

@@ -172,6 +172,14 @@ describe("a storage entry that does not open on the trial's copy (F119)", () => 
     assert.match(said.at(-1)!, /0 lost, apart from 1 storage entry whose loss you have accepted\.$/);
   });
 
+  it("is not reported if it lies outside the places in which OpenBao keeps its entries", async () => {
+    const { raft, run } = await listed();
+    const outside = ["top", "copy/logical/uuid-1/a", "core/mounts.bak", "logical/old/a", "audit/2025/a"];
+    raft.raw = { "core/root-key": true, ...Object.fromEntries(outside.map((key) => [key, false])) };
+    const { opened, givenUp } = await run();
+    assert.deepEqual([opened, givenUp], [1, 0]);
+  });
+
   it("is accepted together with many others by one id, which covers no further entry", async () => {
     const { raft, run } = await listed();
     raft.raw = {

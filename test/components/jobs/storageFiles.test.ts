@@ -1,0 +1,253 @@
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import {
+  chmodSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+} from "node:fs";
+import { join } from "node:path";
+import { outsideOwnPlaces } from "../../../components/openbao/storageEntries/ownPlaces";
+import {
+  ASIDE,
+  BACKUP,
+  CARRY,
+  DISCARD_WRITES,
+  entry,
+  FakeVolume,
+  KEEP,
+  KEEP_WRITES,
+  type Entries,
+  TOOLSETS,
+  type Job,
+} from "../../support/fakeVolume";
+import type { Tools } from "../../support/jobScript";
+import { needs } from "../../support/needs";
+
+const MOUNT = "0d6f4e1a-9c2b-4f3d-8a57-6b1e2c3d4f50";
+const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };
+const TRIAL: Job = {
+  script: "trial.sh",
+  files: { "serve.sh": "report_server_log() { :; }; serve() { :; }" },
+};
+const CLEANUP: Job = { script: "cleanup.sh" };
+
+/**
+ * A `bao operator migrate` that fails where the real one does: at a dangling link, at a name with two dots in a row, and at
+ * a malformed entry. Its vault.db has a line PATH:CONTENT for each entry.
+ */
+const STRICT_BAO = `
+PATH=/usr/bin:/bin
+logged() { sed -E 's/:.*//; s#(^|/)_([^/]*)$#\\1\\2#; s/^/copied key: path=/' "$1" >&2; }
+to_files() {
+  while IFS=: read -r path text; do mkdir -p "$(dirname "$2/$path")" && printf %s "$text" > "$2/$path"; done < "$1"
+  logged "$1"
+}
+case "$*" in
+  *forth.hcl*)
+    mkdir -p $WORK/raft/raft && cd $WORK/view && [ -z "$(find -L . -type l -o -name '*..*' 2>&1)" ] || exit
+    grep -R --include='_*' '' . | cut -c3- | sort > $WORK/raft/vault.db
+    ! grep -qv ':{"Value"' $WORK/raft/vault.db || exit
+    echo log > $WORK/raft/raft/raft.db
+    logged $WORK/raft/vault.db ;;
+  *back.hcl*) to_files $WORK/raft/vault.db $WORK/back ;;
+  *files.hcl*) to_files "$(sed -n '2s/.*"\\(.*\\)"/\\1/p' $WORK/files.hcl)/vault.db" $WORK/files ;;
+esac
+echo "Success! All of the keys have been migrated."`;
+
+const FILE = entry("x");
+const filled = (paths: readonly string[], text: string): Entries =>
+  Object.fromEntries(paths.map((path) => [path, text]));
+
+const OWN = [
+  ...["core/_keyring", "core/_seal-config", "logical/m1/_one", "logical/m1/deep/_two", "sys/policy/_default"],
+  ...["core/versions/_2.4.0", `audit/${MOUNT}/_salt`, `logical/${MOUNT}/_db`, `logical/${MOUNT}/.hidden/_db`],
+];
+/** These files may have been written through sys/raw. */
+const OUTSIDE = [
+  "_top",
+  "custom/core/_key",
+  "-dash/_key",
+  ".hidden/_key",
+  "backups/_key",
+  "core/_keyring.bak",
+];
+const IN_COPIES = [
+  ...["before-upgrade/core/_keyring", "before-upgrade/sys/_a", "backups/2025/core/_keyring"],
+  ...["core.bak/_keyring", "core.bak/_seal-config", "logical.old/99999999-9c2b-4f3d-8a57-6b1e2c3d4f50/_a"],
+  ...[`saved/secrets/${MOUNT}/_db`, `logical/${MOUNT}.bak/_db`, "old/policy/_default", "old/token/_salt"],
+];
+const TEXTS = [
+  ...["logs/_index.html", "logs/a..b", "logs/_line\nbreak", 'it\'s "a" $(name)/_x', "\u001b[2J\n/_x", "-rf"],
+  ...["store.tar", "audit/audit.log", "audit/audit.log.1.gz", "audit/2025/_index.html", "audit/log..1"],
+  ...["logical/README", "logical/_notes.txt", "sys/line\nbreak", ".cache/_x"],
+  ...[`logical/${MOUNT}/README`, `logical/${MOUNT}/_a..b`, `logical/${MOUNT}/old..1/_x`, "sys/policy/a\nb"],
+];
+const LINKS = {
+  dangling: "/nowhere",
+  "logs/loop": "..",
+  "logs/_link": "../core/_keyring",
+  "audit/current": "/nowhere",
+  "audit/latest": "../before-upgrade",
+  "sys/link": "/nowhere",
+  [`logical/${MOUNT}/link`]: "/nowhere",
+};
+const HUGE = "dumps/_huge";
+const CLOSED = ["private", "audit/private"];
+const OF_USER = [...OUTSIDE, ...IN_COPIES, ...TEXTS, ...Object.keys(LINKS), ...CLOSED, HUGE, "logs/_empty"];
+
+needs("Linux").describe("the rule that says which files are storage entries", function () {
+  this.timeout(120_000);
+  let volume: FakeVolume;
+  const at = (path: string): string => join(volume.data, path);
+  const listed = (manifest: string): string[] =>
+    (volume.read(`${KEEP}/${manifest}`).match(/(?<=^\w{64} {2}).*/gm) ?? []).sort();
+  /** The inode shows that a file is still the same one, and has not been replaced by an equal copy. */
+  const usersFiles = (): unknown[] =>
+    OF_USER.map((path) => {
+      const found = lstatSync(at(path));
+      return [path, found.ino, found.isSymbolicLink() ? readlinkSync(at(path)) : found.size, found.mtimeMs];
+    });
+  const serveFromRaft = (writes: Entries): void => {
+    const lines = Object.entries({ "core/leader/_id": FILE, "core/mounts/_m1": entry("table"), ...writes });
+    const kept = volume.read("vault.db").split(/(?<=\n)/);
+    const isKept = (line: string): boolean => !(line.split(":")[0]! in writes);
+    volume.put("vault.db", [...kept.filter(isKept), ...lines.map((line) => `${line.join(":")}\n`)].join(""));
+    volume.putRollbackTables();
+  };
+  const complete = (job: Job, tools?: Tools): Record<string, unknown> => {
+    const { code, output, result } = volume.job(job, STRICT_BAO, tools);
+    assert.equal(code, 0, `${job.script}: ${output}`);
+    return result;
+  };
+
+  beforeEach(() => {
+    volume = new FakeVolume();
+    volume.write(filled([...OWN.slice(5), ...OUTSIDE, ...IN_COPIES], FILE));
+    volume.write({ ...filled(TEXTS, "text"), "logs/_empty": "", [HUGE]: "" });
+    // Reading or copying this sparse file would exceed the time limit of the script.
+    truncateSync(at(HUGE), 2 ** 40);
+    for (const [path, target] of Object.entries(LINKS)) symlinkSync(target, at(path));
+    for (const path of CLOSED) mkdirSync(at(path), { mode: 0 });
+  });
+  afterEach(() => CLOSED.forEach((path) => chmodSync(at(path), 0o700)));
+
+  for (const [toolset, toolsFor] of Object.entries(TOOLSETS)) {
+    const run = (...jobs: Job[]) => jobs.map((job) => complete(job, toolsFor(job))).at(-1)!;
+
+    it(`migrates the entries of an untidy volume, and the cleanup leaves the rest, with ${toolset}`, () => {
+      const [before, entries] = [usersFiles(), [...OWN, ...OUTSIDE].sort()];
+      const { zeroByte, malformed, temp } = run(BACKUP);
+      assert.deepEqual([zeroByte, malformed, temp, listed("backup.manifest")], [0, 0, 0, entries]);
+      assert.deepEqual(
+        [run(KEY_PROOF, CARRY)["copied"], listed("carried.manifest")],
+        [entries.length, entries],
+      );
+      assert.deepEqual(run(CLEANUP), { removed: OWN.length, kept: 0 });
+      assert.deepEqual(usersFiles(), before);
+    });
+
+    it(`keeps the writes and the user's files in a rollback, with ${toolset}`, () => {
+      const before = usersFiles();
+      run(CARRY);
+      const writes = filled([`logical/${MOUNT}/_db`, "custom/_new", "_new", "audit/_new"], entry("on Raft"));
+      serveFromRaft(writes);
+      run(KEEP_WRITES);
+      for (const [path, text] of Object.entries(writes)) assert.equal(volume.read(path), text, path);
+      assert.equal(volume.read(`${ASIDE}/file-storage/logical/${MOUNT}/_db`), FILE);
+      assert.deepEqual(usersFiles(), before);
+    });
+  }
+
+  for (const [kind, fakes] of [
+    ["hard links", {}],
+    [
+      "files",
+      { cp: `[ "$1" = -al ] || PATH=/usr/bin:/bin exec cp "$@"; echo "cp: not supported" >&2; exit 1` },
+    ],
+  ] as const)
+    it(`gives the trial a copy of ${kind} that has the entries and nothing else`, () => {
+      const seen = join(volume.dir, "seen");
+      const bao = `[ -e ${seen} ] || (cd $DATA/${KEEP}/trial && find . ! -type d > ${seen})\n${STRICT_BAO}`;
+      assert.equal(volume.job(TRIAL, bao, { fakes }).code, 0);
+      assert.deepEqual(
+        readFileSync(seen, "utf8")
+          .match(/(?<=^\.\/).*/gm)
+          ?.sort(),
+        [...OWN, ...OUTSIDE].sort(),
+      );
+    });
+
+  it("has the same places in the scripts and in the proof that every entry opens", () => {
+    const isOutside = outsideOwnPlaces([]);
+    const keys = (paths: readonly string[]) => paths.map((path) => path.replace(/(^|\/)_([^/]*)$/, "$1$2"));
+    assert.deepEqual(keys(OWN.filter((path) => !path.includes("/m1/"))).filter(isOutside), []);
+    assert.ok(keys([...OUTSIDE, ...IN_COPIES]).every(isOutside));
+  });
+
+  it("keeps a write on Raft to an entry outside OpenBao's own places, and sets the earlier file aside", () => {
+    complete(CARRY);
+    serveFromRaft({ "custom/core/_key": entry("on Raft") });
+    complete(KEEP_WRITES);
+    assert.deepEqual(
+      [volume.read("custom/core/_key"), volume.read(`${ASIDE}/file-storage/custom/core/_key`)],
+      [entry("on Raft"), FILE],
+    );
+  });
+
+  it("copies again if an entry outside OpenBao's own places was written after an unused copy", () => {
+    complete(CARRY);
+    volume.put("custom/_late", FILE);
+    complete(CARRY);
+    assert.ok(listed("carried.manifest").includes("custom/_late"));
+  });
+
+  describe("after release 1.4.0 has migrated the files of a copy as entries", () => {
+    beforeEach(() => {
+      complete(CARRY);
+      const digest = (text: string): string => createHash("sha256").update(text).digest("hex");
+      const lines = volume.read(`${KEEP}/carried.manifest`).split(/(?<=\n)/);
+      const added = IN_COPIES.map((path) => `${digest(FILE)}  ${path}\n`);
+      volume.put(`${KEEP}/carried.manifest`, [...lines, ...added].sort().join(""));
+    });
+
+    it("does not take the shorter manifest for a write", () =>
+      assert.equal(complete(CARRY)["superseded"], undefined));
+
+    for (const [name, job] of Object.entries({ DISCARD_WRITES, KEEP_WRITES, CLEANUP }))
+      it(`leaves the copy as it is in the Job ${name}`, () => {
+        const before = usersFiles();
+        serveFromRaft(filled(IN_COPIES, FILE));
+        complete(job);
+        assert.deepEqual(usersFiles(), before);
+      });
+
+    it("rolls back although the user has deleted files outside OpenBao's own places", () => {
+      serveFromRaft(filled(IN_COPIES, FILE));
+      for (const path of ["before-upgrade", "core/_keyring.bak"]) rmSync(at(path), { recursive: true });
+      assert.equal(complete(DISCARD_WRITES)["damagedEntries"], undefined);
+    });
+
+    it("completes an exchange that was killed after it had moved whole folders aside", () => {
+      const before = usersFiles();
+      volume.write({
+        [`${KEEP}/returning`]: "3\nbackups\ncore\nlogical\n",
+        [`${KEEP}/outgoing.folders`]: "backups\ncore\nlogical\n",
+        ...filled(
+          ["core/_keyring", "logical/m1/_new"].map((path) => `${KEEP}/outgoing/${path}`),
+          FILE,
+        ),
+      });
+      mkdirSync(at(`${ASIDE}/file-storage`), { recursive: true });
+      for (const name of ["backups", "logical"]) renameSync(at(name), at(`${ASIDE}/file-storage/${name}`));
+      complete(KEEP_WRITES);
+      assert.deepEqual([readdirSync(at("logical/m1")), usersFiles()], [["_new"], before]);
+    });
+  });
+});
