@@ -15,9 +15,8 @@ import { tagOf } from "../../openbao/imageTag";
 import { hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { keepRest } from "../checks/shared/valuesRemedy";
 import { activeService } from "../../chart/objects";
-import { VALUES } from "../../chart/values";
+import { keepRest, VALUES } from "../../chart/values";
 
 export interface StaleReads {
   /** True if clients are affected now, and false if they will be after an upgrade or with more servers. */

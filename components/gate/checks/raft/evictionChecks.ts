@@ -14,8 +14,8 @@ import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
 import { kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
-import { keepRest, serverValues } from "../shared/valuesRemedy";
-import { VALUES } from "../../../chart/values";
+import { serverValues } from "../shared/valuesRemedy";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Pod annotations that encourage an eviction, each with the value that has that effect. `undefined` means any

@@ -25,9 +25,8 @@ import {
   type Check,
 } from "../check";
 import { applyValues, restartServer, stayWithOneNode, writePolicy } from "../shared/remedyParts";
-import { keepRest } from "../shared/valuesRemedy";
 import { headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, change it there.";
 

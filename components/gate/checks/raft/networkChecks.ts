@@ -23,9 +23,8 @@ import { amount } from "../../../text/text";
 import { kubectl, pulumi } from "../../../config/commands";
 import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../shared/remedyParts";
-import { keepRest } from "../shared/valuesRemedy";
 import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Checks that the cluster has enough nodes for the servers, and that network policies and Services let the

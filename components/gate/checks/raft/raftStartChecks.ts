@@ -22,9 +22,9 @@ import { setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
 import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shared/remedyParts";
-import { keepRest, wholeSecurityContext } from "../shared/valuesRemedy";
+import { wholeSecurityContext } from "../shared/valuesRemedy";
 import { activeService, headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem

@@ -2,8 +2,7 @@ import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from 
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated } from "../../derived/progress";
 import { applyValues, restartServer } from "../shared/remedyParts";
-import { keepRest } from "../shared/valuesRemedy";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Checks the server's config for additional config files, and for settings and files that only work on the

@@ -22,9 +22,8 @@ import { docsPath, kubectl, setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
 import { applyValues, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
-import { keepRest } from "../shared/valuesRemedy";
 import { headlessService } from "../../../chart/objects";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 const HOUR_MS = 3_600_000;
 

@@ -8,8 +8,8 @@ import type { RemedyPart } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
 import { bao, kubectl, setConfig } from "../../../config/commands";
 import { applyValues, restartServer, unsealServer } from "../shared/remedyParts";
-import { keepRest, serverValues, type ValuesYaml } from "../shared/valuesRemedy";
-import { VALUES } from "../../../chart/values";
+import { serverValues, type ValuesYaml } from "../shared/valuesRemedy";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Returns numbered instructions for moving the store from its current location to the top of the chart's data
