@@ -11,7 +11,7 @@
 # Each script names its own exit codes, and the step that runs the script maps the numbers to messages. Codes
 # 20 to 29 mean that the script refused to continue, and higher codes mean that it failed.
 umask 077
-DATA=/openbao/data
+DATA=${MIGRATION_DATA_FOLDER:-/openbao/data}
 KEEP=$DATA/.openbao-raft-migration
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 WORK=${WORK_FOLDER:-/scratch}

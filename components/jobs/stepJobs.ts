@@ -74,6 +74,8 @@ export function fitsMemory({ entries, bytes }: Facts<"file-copy"> = {}): boolean
 
 /** Name of the Job that tries the migration on a copy of the data, and the label `app` of its pod. */
 export const TRIAL = "openbao-raft-trial";
+/** Where the trial migration's Job mounts the first server's data volume read-only. */
+export const TRIAL_SOURCE = "/openbao/source";
 
 /**
  * Describes the Job of the trial migration, which migrates a copy of the data and starts a test server on it.
@@ -103,9 +105,10 @@ export function trialJob(
       "tryConfig.sh",
       "timedCopy.sh",
       "unloadedMounts.sh",
+      "testFiles.sh",
     ],
     graceSeconds: REMOVE_COPY_SECONDS,
-    sourceAt: "/openbao/source",
+    sourceAt: TRIAL_SOURCE,
     timeoutSeconds: copyTimeoutSeconds + (unsealMethod === "people" ? 4 * unsealTimeoutSeconds : 0),
     besideServer: true,
     network: true,

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Runs the trial migration on a copy of the file storage, while the real server may be running. It does not
 # change the source. If the Job has the config that the server will get on Raft, OpenBao judges that first (tryConfig.sh).
+# It then tests whether the pod has the files that a server needs beside its storage entries (testFiles.sh).
 #
 # 1. Copy the file storage to $KEEP/trial, with hard links if possible. Refuse if the volume has no room for it.
 # 2. Migrate that copy to Raft in the work folder.
@@ -53,8 +54,12 @@ require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut date df find grep
 . /job/timedCopy.sh
 # shellcheck source=unloadedMounts.sh
 . /job/unloadedMounts.sh
+# shellcheck source=testFiles.sh
+. /job/testFiles.sh
 
 [ ! -f /job/config-0.hcl ] || try_config
+[ ! -s /job/plugins.hcl ] || download_plugins
+[ ! -s /job/tests ] || test_files
 
 # --- 1. Copy the file storage ---
 not_copied='{"problem":"no-space","what":"the copy could not be written"}'

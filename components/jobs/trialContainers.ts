@@ -17,6 +17,11 @@ export interface CopyNeeds {
    * @default detected by neededContainers
    */
   readonly containers?: readonly string[] | undefined;
+  /**
+   * If set, the test server has what a new server has: an empty volume for each claim template. `prepared` names those
+   * on which it needs a file, so that their init containers run. @default it sees the data volume that the Job mounts
+   */
+  readonly newServer?: { readonly prepared: readonly string[] } | undefined;
 }
 
 const LOCAL_ADDRESS = /(?:localhost|127(?:\.\d+){3}|\[::1\]|POD_IP\)?):(?!820[01]\b)(\d+)/g;
@@ -69,10 +74,16 @@ export function neededContainers(
   const serves = (one: V1Container) =>
     ports.some((port) => all.sidecars.length === 1 || mentionsPort(one, port));
   const sidecars = all.sidecars.filter((one) => serves(one) || fills(one, named));
+  // The seal's key may be on such a volume, too.
+  const prepared = needs.newServer && [...needs.newServer.prepared, ...named.map(({ name }) => name)];
+  const prepares = ({ volumeMounts = [] }: V1Container) =>
+    volumeMounts.some(
+      ({ name, readOnly }) => readOnly !== true && prepared?.includes(name) && isFromTemplate(pod, name),
+    );
   const inits: V1Container[] = [];
   for (const one of all.inits.toReversed()) {
     const folders = [server, ...sidecars, ...inits].flatMap((later) => later?.volumeMounts ?? []);
-    if (fills(one, folders)) inits.unshift(one);
+    if (fills(one, folders) || prepares(one)) inits.unshift(one);
   }
   return { inits, sidecars };
 }
@@ -88,6 +99,10 @@ function startsEmpty(pod: V1PodSpec | undefined, volume: string): boolean {
   return (
     pod?.volumes?.some((one) => one.name === volume && (one.emptyDir ?? one.ephemeral) !== undefined) === true
   );
+}
+
+function isFromTemplate(pod: V1PodSpec | undefined, volume: string): boolean {
+  return pod?.volumes?.some(({ name }) => name === volume) !== true;
 }
 
 function mentionsPort({ ports, command, args, env }: V1Container, port: string): boolean {

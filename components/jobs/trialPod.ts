@@ -12,6 +12,7 @@ import { selectorMatchesLabels } from "../cluster/selector";
 import { serverContainer } from "../cluster/serverContainer";
 import { COPY_PORT } from "../openbao/config/loopbackConfig";
 import { SCRIPT_CONTAINER } from "./jobResult";
+import { isPerPod } from "./pathPlace";
 import { ASKS_FOR_EVICTION } from "./podEviction";
 import { neededContainers, type CopyNeeds } from "./trialContainers";
 
@@ -41,8 +42,8 @@ const CONTAINER_ANNOTATION = /^(container\.[\w.]+\.kubernetes\.io\/)(.*)$/;
  * because the node may not have room for a second server. All other resources are devices, such as a TPM.
  */
 const SIZE_RESOURCE = /^(?:cpu|memory|ephemeral-storage|hugepages-.*)$/;
-/** Volume types of which each pod gets its own instance. */
-const PER_POD_VOLUMES = ["emptyDir", "ephemeral", "secret", "configMap", "projected", "downwardAPI", "image"];
+/** Where the script has the real data volume if the test server has an empty one at the usual path. */
+const REAL_DATA = "/openbao/first-data";
 /**
  * The port of the trial migration's test server when the usual port would let others mistake it for the real
  * server.
@@ -72,7 +73,7 @@ export function trialPod(own: V1PodTemplateSpec, set: V1StatefulSet, trial: Tria
   // of the server's volume.
   const { affinity: _affinity, topologySpreadConstraints: _spread, ...rest } = pod ?? {};
   const server = serverContainer(pod?.containers) ?? { name: SCRIPT_CONTAINER };
-  const script = job.containers[0]!;
+  const script = trial.newServer ? withDataMoved(job.containers[0]!) : job.containers[0]!;
   const volumes = new CopyVolumes(set, job.volumes ?? [], trial);
   const taken = [script, ...(job.initContainers ?? [])].map(({ name }) => name);
   const asHelper = (one: V1Container): V1Container => ({
@@ -125,6 +126,17 @@ export function prefixedName(name: string): string {
  */
 function isOnNodeNetwork(pod: V1PodSpec | undefined, { autoUnseal }: TrialPod): boolean {
   return pod?.hostNetwork === true && autoUnseal;
+}
+
+/** Returns the script's container with its writable mount of the data volume out of the test server's way. */
+function withDataMoved({ env = [], volumeMounts = [], ...script }: V1Container): V1Container {
+  return {
+    ...script,
+    env: [...env, { name: "MIGRATION_DATA_FOLDER", value: REAL_DATA }],
+    volumeMounts: volumeMounts.map((mount) =>
+      mount.mountPath === "/openbao/data" ? { ...mount, mountPath: REAL_DATA } : mount,
+    ),
+  };
 }
 
 /** Returns the server's container, changed to run the Job's script. */
@@ -232,6 +244,19 @@ function withServerIdentity(spec: V1PodSpec, pod: string, container: string): V1
 }
 
 /**
+ * Returns true for a PersistentVolumeClaim that the trial migration's test pod does not need. It is not
+ * mounted, because a claim may allow only one pod at a time.
+ */
+export function isUnusedClaim(
+  { spec }: V1StatefulSet,
+  { autoUnseal, config = "" }: TrialPod,
+  { name, mountPath }: V1VolumeMount,
+): boolean {
+  const volume = spec?.template.spec?.volumes?.find((one) => one.name === name);
+  return volume?.persistentVolumeClaim !== undefined && !autoUnseal && !config.includes(mountPath);
+}
+
+/**
  * Maps the server's volumes into the trial migration's test pod, so that only the Job's script can write to a
  * volume that outlives the pod.
  */
@@ -248,7 +273,7 @@ class CopyVolumes {
     const own = script.volumeMounts ?? [];
     const theirs = volumeMounts
       .filter(({ mountPath }) => !own.some((one) => one.mountPath === mountPath.replace(/\/$/, "")))
-      .filter((mount) => !this.isUnusedClaim(mount));
+      .filter((mount) => !isUnusedClaim(this.set, this.trial, mount));
     return [...own, ...theirs.flatMap((mount) => this.mounted(mount, true))];
   }
 
@@ -261,31 +286,21 @@ class CopyVolumes {
   }
 
   /**
-   * Returns true for a PersistentVolumeClaim that the trial migration's test pod does not need. It is not
-   * mounted, because a claim may allow only one pod at a time.
-   */
-  private isUnusedClaim({ name, mountPath }: V1VolumeMount): boolean {
-    const { autoUnseal, config = "" } = this.trial;
-    return (
-      this.volume(name)?.persistentVolumeClaim !== undefined && !autoUnseal && !config.includes(mountPath)
-    );
-  }
-
-  /**
    * Returns the mount for the trial migration's test pod, and records the volume that it needs.
    * @param onlyReads true if the container only reads the volume. It then sees the real data of a claim
-   * template that the Job mounts, too. Any other mount of a claim template gets an empty folder, as on a new
+   * template that the Job mounts, too, unless the pod imitates a new server. Any other mount of a claim template gets an empty folder, as on a new
    * server.
    */
   private mounted(mount: V1VolumeMount, onlyReads: boolean): V1VolumeMount[] {
     const isTemplate = this.set.spec?.volumeClaimTemplates?.some((one) => one.metadata?.name === mount.name);
     const isTaken = this.own.some(({ name }) => name === mount.name);
-    if (isTemplate === true && isTaken && onlyReads) return [{ ...mount, readOnly: true }];
+    if (isTemplate === true && isTaken && onlyReads && !this.trial.newServer)
+      return [{ ...mount, readOnly: true }];
     const volume = isTemplate === true ? { emptyDir: {} } : this.volume(mount.name);
     if (volume === undefined) return [];
     const name = isTaken ? prefixedName(mount.name) : mount.name;
     this.used.set(name, { ...volume, name });
-    return [{ ...mount, name, ...(!PER_POD_VOLUMES.some((kind) => kind in volume) && { readOnly: true }) }];
+    return [{ ...mount, name, ...(!isPerPod(volume) && { readOnly: true }) }];
   }
 
   private volume(name: string): V1Volume | undefined {

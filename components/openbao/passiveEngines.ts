@@ -65,6 +65,8 @@ export interface Mount {
   readonly type: string;
   /** The type of a built-in engine or auth method, with "kv-v2" for that version. It is absent for a plugin of any name. */
   readonly builtIn?: string;
+  /** The version of its plugin, if the mount names one. */
+  readonly version?: string;
   /** True if the mount never changes external systems on its own. */
   readonly isQuiet: boolean;
 }
@@ -77,7 +79,7 @@ export async function listMounts(bao: OpenBao, token: Credential): Promise<Mount
       const reply = await bao.request("GET", `/v1/sys/${table}`, { token, namespace });
       if (reply.status !== 200) throw unexpected(bao, "the list of mounts", reply);
       for (const [path, about] of Object.entries(record(record(reply.body)["data"]))) {
-        const { type, uuid, options, running_sha256: pluginHash } = record(about);
+        const { type, uuid, options, running_sha256: pluginHash, plugin_version: version } = record(about);
         // Inside a namespace, the types of the built-in mounts have the prefix "ns_".
         const plainType = String(type).replace(/^ns_/, "");
         const isKv2 = plainType === "kv" && record(options)["version"] === "2";
@@ -87,6 +89,7 @@ export async function listMounts(bao: OpenBao, token: Credential): Promise<Mount
           storage: `${storage}${folder}/${String(uuid)}`,
           type: String(type),
           ...(!pluginHash && { builtIn: isKv2 ? "kv-v2" : plainType }),
+          ...(typeof version === "string" && version !== "" && { version }),
           isQuiet: types.includes(plainType),
         });
       }

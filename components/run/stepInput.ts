@@ -32,6 +32,9 @@ export const NEXT_START_CHECK = "next-pod-starts";
 /** The id of the gate's check that the followers have nodes, which step pause repeats with test pods. */
 export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
 
+/** The id of the gate's check for files that only the first server has, which the trial migration repeats. */
+export const OWN_FILES_CHECK = "files-on-volume";
+
 interface Field<Schema extends z.ZodType = z.ZodType> {
   readonly schema: Schema;
   /** Takes the field's value from the config. A field without this function gets its value from the gate or the plan. */
@@ -147,6 +150,7 @@ const DECLARABLE = {
   nextPodWaived: waived(NEXT_POD_CHECK),
   nextStartWaived: waived(NEXT_START_CHECK),
   followerNodesWaived: waived(FOLLOWER_NODES_CHECK),
+  ownFilesWaived: waived(OWN_FILES_CHECK),
   discardEdits: field(texts, (config) => config.discardEdits),
   git: field(gitSchema.optional(), (config) => config.git),
   valuesFile: field(text, (config) => config.valuesFile),

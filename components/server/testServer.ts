@@ -4,11 +4,12 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 import { textAt, textsAt } from "../cluster/fields";
+import { serverContainer } from "../cluster/serverContainer";
 import { MISSING_TOOL, ranOutOfMemory, throwUnlessSucceeded, type JobResult } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type NodeJob } from "../jobs/nodeJob";
 import { configTrialJob, TRIAL, withLessMemory } from "../jobs/stepJobs";
 import { helperContainers, neededContainers } from "../jobs/trialContainers";
-import { trialServerPort, prefixedName, type TrialPod } from "../jobs/trialPod";
+import { isUnusedClaim, trialServerPort, prefixedName, type TrialPod } from "../jobs/trialPod";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { trialSettings } from "../openbao/config/loopbackConfig";
 import type { UnsealMethod } from "../openbao/keys/unsealMethod";
@@ -50,10 +51,15 @@ export interface TestServerPod {
    * those that it leaves out.
    */
   readonly containers: Record<"run" | "leftOut", readonly string[]>;
+  /** The names of the server's volumes that the test server does not have. */
+  readonly unmounted: readonly string[];
 }
 
 /** Describes one run of a test server on a copy of the data. */
-export interface TestServerRun extends Pick<TestServerPod, "unsealMethod" | "port" | "containers"> {
+export interface TestServerRun extends Pick<
+  TestServerPod,
+  "unsealMethod" | "port" | "containers" | "unmounted"
+> {
   /** The name of this test in messages. */
   readonly name: "trial" | "rollback trial" | "drill";
   readonly job: NodeJob;
@@ -75,9 +81,22 @@ export interface RunningTestServer {
   readonly waitForLogLine: (line: string, seconds: number) => Promise<unknown>;
 }
 
+/** What the pod of a running test server has, compared with a real server's pod. */
+export interface RunningTestPod extends RunningTestServer {
+  /** The server's sidecars and init containers that do not run in this pod. */
+  readonly leftOut: readonly string[];
+  /** The server's volumes that the test server does not have. */
+  readonly unmounted: readonly string[];
+  readonly hasLogged: (line: string) => boolean;
+}
+
+/** The refusal of a test that a working test server has failed. The Job has no result that could explain it. */
+export class TestFailed extends Refused {}
+
 export async function planTestServerPod(
   ctx: StepContext<"trial">,
   unsealMethod: UnsealMethod,
+  newServer?: TrialPod["newServer"],
 ): Promise<TestServerPod> {
   const [source, set, services] = await Promise.all([
     serverConfig(ctx),
@@ -89,6 +108,7 @@ export async function planTestServerPod(
     config: trialSettings(source),
     containers: ctx.input.trial?.containers,
     services: services.map(({ spec }) => spec?.selector ?? {}),
+    newServer,
   };
   return {
     source,
@@ -96,6 +116,9 @@ export async function planTestServerPod(
     unsealMethod,
     port: trialServerPort(set, trial),
     containers: splitContainers(set, trial),
+    unmounted: (serverContainer(set.spec?.template.spec?.containers)?.volumeMounts ?? [])
+      .filter((mount) => isUnusedClaim(set, trial, mount))
+      .map(({ name }) => name),
   };
 }
 
@@ -162,7 +185,7 @@ function splitContainers({ spec }: V1StatefulSet, trial: TrialPod): TestServerRu
 export async function runTestServer<T>(
   ctx: StepContext<"trial">,
   copy: TestServerRun,
-  starts: (running: RunningTestServer) => Promise<T>,
+  starts: (running: RunningTestPod) => Promise<T>,
 ): Promise<{ readonly facts: JobResult["facts"]; readonly found: T }> {
   const { job, containers } = copy;
   if (containers.run.length + containers.leftOut.length > 0) ctx.log(describeContainers(copy));
@@ -264,6 +287,7 @@ async function withoutStuckInit(
  * failed.
  */
 async function jobFailureOrThrow(error: unknown, ended: Promise<JobResult>): Promise<JobResult> {
+  if (error instanceof TestFailed) throw error;
   const result = await Promise.race([ended, delay(LAST_LINE_MS, undefined)]);
   if (result === undefined || result.exitCode === 0) throw error;
   return result;
@@ -276,10 +300,10 @@ async function jobFailureOrThrow(error: unknown, ended: Promise<JobResult>): Pro
  */
 async function waitForRunningCopy(
   ctx: StepContext,
-  { name, job, port }: TestServerRun,
+  { name, job, port, containers, unmounted }: TestServerRun,
   loggedLines: ReadonlySet<string>,
   over: AbortSignal,
-): Promise<RunningTestServer> {
+): Promise<RunningTestPod> {
   const pod = await waitForTestServerPod(ctx, job.name);
   const findLine = (line: string) => {
     over.throwIfAborted();
@@ -289,7 +313,8 @@ async function waitForRunningCopy(
   };
   const waitForLogLine = (line: string, seconds: number) =>
     until(`the ${name}'s Job to log "${line}"`, seconds, () => findLine(line), LOG_POLL_MS);
-  return { pod, bao: ctx.bao(pod, port), waitForLogLine };
+  const hasLogged = (line: string) => loggedLines.has(line);
+  return { pod, bao: ctx.bao(pod, port), waitForLogLine, hasLogged, leftOut: containers.leftOut, unmounted };
 }
 
 function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: TestServerRun): void {
@@ -315,6 +340,11 @@ function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: 
       "F77",
       [
         "First make sure that the seal's key exists: the real server needs it at its next start, too. If the key exists, the test server cannot reach it.",
+        ...(copy.job.trial?.newServer
+          ? [
+              "Like every new server, the test server has empty volumes. If the key comes from the first server's volume, mount it from a Secret instead.",
+            ]
+          : []),
         ...(leftOut.length === 0 ? [] : helpers),
         `A NetworkPolicy or a cloud identity may allow only the real server's pods, by a label that the test pod lacks because Services select on it. Also allow the pod with the label app=${TRIAL}.`,
       ],
@@ -325,6 +355,9 @@ function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: 
       `OpenBao cannot start with this data${copy.name === "rollback trial" || (copy.name === "trial" && start === 3) ? "" : " on Raft"}: in the ${copy.name}, which uses a copy, the server exited during start number ${String(start)}. Its message: ${String(said)}. ` +
         `${UNTOUCHED}. Fix the problem that the message describes`,
       "I11",
+      String(said).includes("Error downloading plugins")
+        ? `The real server needs the registry at its next start, too. If a NetworkPolicy allows only its pods to reach it, also allow the pod with the label app=${TRIAL}.`
+        : [],
     );
   }
   throwUnlessSucceeded(result, {

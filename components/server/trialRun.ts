@@ -1,6 +1,7 @@
 import { migrateConfigs } from "../jobs/migrateConfigs";
 import { FEWER_COLLECTIONS, fitsMemory, trialJob } from "../jobs/stepJobs";
-import { trialConfig } from "../openbao/config/loopbackConfig";
+import type { TrialPod } from "../jobs/trialPod";
+import { pluginConfig, trialConfig } from "../openbao/config/loopbackConfig";
 import { repairMountTables } from "../openbao/mountTables";
 import type { UnsealKey } from "../openbao/keys/keySecret";
 import { sealStatusIfUp } from "../openbao/openBaoStatus";
@@ -15,6 +16,7 @@ import {
   planTestServerPod,
   runTestServer,
   type TestServerRun,
+  type RunningTestPod,
   type RunningTestServer,
 } from "./testServer";
 import { readUnsealMethod } from "./unseal/unseal";
@@ -32,7 +34,22 @@ const UNLOADED_START = 4;
 
 type Read<T> = (bao: OpenBao, token: Credential) => Promise<T>;
 
+/** The test of whether a new pod has the files that it needs to be the leader. */
+export interface LeadTest {
+  readonly newServer: TrialPod["newServer"];
+  /** True if the Job downloads the declared plugins in place of the test server. */
+  readonly downloadsPlugins: boolean;
+  /** The lines for jobs/testFiles.sh. */
+  readonly fileTests: readonly string[];
+  /** Is called before anybody has to unseal the test server. */
+  judgeFiles(running: RunningTestPod): void;
+  /** Is called at the first start of the test server. */
+  judgeMounts(running: RunningTestPod, token: Credential): Promise<void>;
+}
+
 export interface TrialOptions<T> {
+  /** @default the test server sees the first server's data volume, and no file is tested */
+  readonly lead?: LeadTest;
   /** The Kubernetes node that has the data volume. */
   readonly node: string | undefined;
   /** The storage paths of the mounts whose data may be included in the test copy. */
@@ -73,7 +90,12 @@ export async function runTrialMigration<T>(
     const testedKey = unsealMethod === "secret" ? await provenKey(ctx) : undefined;
     const key = () => (testedKey === undefined ? provenKey(ctx) : Promise.resolve(testedKey));
     const during = await createStartHandler(ctx, copy, running, key);
-    const repaired = await during(1, repairMountTables);
+    await running.waitForLogLine("@start 1", ctx.input.copyTimeoutSeconds);
+    options.lead?.judgeFiles(running);
+    const repaired = await during(1, async (bao, token) => {
+      await options.lead?.judgeMounts(running, token);
+      return repairMountTables(bao, token);
+    });
     const migrated = await during(2, openAndRead(options));
     const { open, unloaded = [] } = options;
     if (open !== undefined && unloaded.length > 0)
@@ -123,8 +145,9 @@ async function planCopy<T>(
 ): Promise<TestServerRun> {
   const { input } = ctx;
   const { release } = input;
+  const { newServer, downloadsPlugins = false, fileTests = [] } = options.lead ?? {};
   const [{ source, trial, ...pod }, entries, copied] = await Promise.all([
-    readUnsealMethod(ctx).then((method) => planTestServerPod(ctx, method)),
+    readUnsealMethod(ctx).then((method) => planTestServerPod(ctx, method, newServer)),
     ctx.journal.entries(),
     ctx.journal.done("file-copy"),
   ]);
@@ -134,6 +157,7 @@ async function planCopy<T>(
     address: `${release}-0.${headlessService(release)}:8201`,
     port: pod.port,
     maxEntryBytes: maxEntryBytes(largestFile(entries)),
+    hasPlugins: downloadsPlugins,
   };
   const memory = fitsMemory(copied?.observed);
   const isLarge = Number(copied?.observed.entries) > MANY_ENTRIES;
@@ -146,8 +170,10 @@ async function planCopy<T>(
       ...migrateConfigs(release, server.maxEntryBytes),
       quiet: options.quiet.map((path) => `${path}\n`).join(""),
       unloaded: (options.unloaded ?? []).map(({ storage }) => `${storage}\n`).join(""),
+      tests: fileTests.map((test) => `${test}\n`).join(""),
     },
     secretFiles: {
+      ...(downloadsPlugins && { "plugins.hcl": pluginConfig(source) }),
       ...options.raftConfig?.secretFiles,
       "start-1.hcl": onRaft,
       "start-2.hcl": onRaft,

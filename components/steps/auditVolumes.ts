@@ -1,11 +1,13 @@
 // Tests that each server can write to its audit and data volumes, and prepares the audit volume of a new server.
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { dirname, relative } from "node:path/posix";
+import { dirname, normalize, relative } from "node:path/posix";
 import { KubeError } from "../cluster/kubeClient";
 import { serverContainer } from "../cluster/serverContainer";
 import { clean } from "../text/text";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { auditDevices } from "../openbao/config/serverConfig";
+import { readAuditLogs, type AuditLog } from "../openbao/neededFiles";
+import { UnexpectedReply } from "../openbao/openBaoStatus";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../jobs/jobResult";
 import { removeOwnJob, runJob, type ServerVolume } from "../jobs/nodeJob";
 import { serverConfig } from "../server/renderedConfig";
@@ -60,14 +62,14 @@ export async function testVolumes(ctx: StepContext, statefulSet: V1StatefulSet):
 }
 
 /**
- * Creates the folders of the configured audit logs on the audit volume of a new server. If OpenBao creates
+ * Creates the folders of the audit logs on the audit volume of a new server. If OpenBao creates
  * such a folder itself, it cannot enter the folder, and rejects every request once it is the active node
  * (I52).
  */
 export async function makeLogFolders(ctx: StepContext, pod: string, ordinal: number): Promise<void> {
   const set = await readStatefulSet(ctx);
   if (volumeAccess(set, AUDIT) !== "shared") return;
-  const logs = logsOnVolume(set, await serverConfig(ctx)).filter((log) => log.includes("/"));
+  const logs = (await readLogsOnVolume(ctx, set)).filter((log) => log.includes("/"));
   if (logs.length === 0) return;
   await testVolumesOfPod(ctx, pod, ordinal, { volumes: [AUDIT], logs }).catch((error: Error) => {
     if (!cannotRun(error)) throw error;
@@ -88,7 +90,12 @@ async function testSharedVolumes(
   volumes: readonly ServerVolume[],
 ): Promise<string | undefined> {
   const pods = podNames(statefulSet);
-  const logs = logsOnVolume(statefulSet, await serverConfig(ctx));
+  // A full audit volume makes every request fail, and that is when the Jobs' findings matter most.
+  const logs = await readLogsOnVolume(ctx, statefulSet).catch(async (error: unknown) => {
+    if (!(error instanceof UnexpectedReply)) throw error;
+    ctx.log(`only the audit logs in the server config are tested (${clean(error.message, 300)})`);
+    return logsOnVolume(statefulSet, await serverConfig(ctx));
+  });
   // Wait for all Jobs, even if one fails: a Job that is left behind keeps its volumes mounted.
   const tries = await Promise.allSettled(
     pods.map((pod, ordinal) => testVolumesOfPod(ctx, pod, ordinal, { volumes, logs })),
@@ -161,17 +168,31 @@ async function testVolumesOfPod(
   }
 }
 
+/** Only a running server knows the audit devices that were enabled through the API. */
+async function readLogsOnVolume(ctx: StepContext, set: V1StatefulSet): Promise<string[]> {
+  if (volumeAccess(set, AUDIT) !== "shared") return [];
+  const enabled = await readAuditLogs(ctx.bao(`${ctx.input.release}-0`), await ctx.token());
+  return logsOnVolume(set, await serverConfig(ctx), enabled);
+}
+
 /**
- * Returns the log files that the declared audit devices write on the audit volume, relative to the volume's
+ * Returns the log files that the declared and the enabled audit devices write on the audit volume, relative to the volume's
  * root. Devices that write to stdout or to another volume are left out.
  */
-export function logsOnVolume({ spec }: V1StatefulSet, config: ServerConfig): string[] {
+export function logsOnVolume(
+  { spec }: V1StatefulSet,
+  config: ServerConfig,
+  enabled: readonly AuditLog[] = [],
+): string[] {
   const server = serverContainer(spec?.template.spec?.containers);
   const top =
     server?.volumeMounts?.find(({ name }) => name === AUDIT)?.mountPath.replace(/\/*$/, "/") ??
     `/openbao/${AUDIT}/`;
-  return auditDevices(config)
-    .map((device) => device.file_path ?? "")
-    .filter((path) => path.startsWith(top))
+  const paths = [
+    ...auditDevices(config).map((device) => device.file_path ?? ""),
+    ...enabled.map(({ path }) => path),
+  ];
+  return [...new Set(paths.map((path) => normalize(path)))]
+    .filter((path) => path.startsWith(top) && !path.includes("\n"))
     .map((path) => relative(top, path));
 }

@@ -652,7 +652,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Remove the `storage` block from that file.",
   ],
   I52: [
-    "Plugins, certificates or log folders exist only on the first server's volume, so the other servers lack them.",
+    "Plugins, certificates or log folders exist only on the first server's volume or in its running pod, so a new pod lacks them.",
     "Provide them through the image, a Secret or an init container.",
   ],
   I53: [

@@ -47,6 +47,14 @@ async function remedyFor(
   return partsOf(remedy(config, await fixture.readState(), set));
 }
 
+/** Returns the values whose present content a remedy tells the user to keep. */
+function namesToKeep(parts: readonly RemedyPart[]): string[] {
+  return parts.flatMap((part) => {
+    const names = typeof part === "string" ? (part.match(/server(?:\.\w+)+/g) ?? []) : [];
+    return part === keepRest(...names) ? names : [];
+  });
+}
+
 function snippetIn(parts: readonly RemedyPart[]): string {
   return parts
     .flatMap((part) => (typeof part !== "string" && "snippet" in part ? part.snippet : []))
@@ -71,9 +79,9 @@ for (const [title, chart] of Object.entries(CHARTS))
           const parts = await remedyFor(printed, before);
           const snippet = snippetIn(parts);
           assert.match(snippet, /^server:/);
-          const kept = Object.keys(CHANGES)
-            .filter((name) => parts.includes(keepRest(name)))
-            .map((name) => withRest(values, name, at(parse(snippet), ...name.split("."))));
+          const kept = namesToKeep(parts).map((name) =>
+            withRest(values, name, at(parse(snippet), ...name.split("."))),
+          );
           assertOnly(printed.affects, differences(before, render(chart, values, snippet, ...kept)));
         });
 

@@ -174,7 +174,8 @@ describe("the files that docs/threat-model.md lists as handling keys and tokens"
   });
 
   it("include no script that uses a key or token", () => {
-    const usesKey = /\bbao (?!server\b|status\b|operator migrate\b)[a-z]|(BAO|VAULT)_TOKEN|\/v1\//;
+    const usesKey =
+      /\bbao (?!server\b|status\b|operator migrate\b|plugin init\b)[a-z]|(BAO|VAULT)_TOKEN|\/v1\//;
     assert.deepEqual(
       scripts.filter((script) => usesKey.test(codeOf(script))),
       [],

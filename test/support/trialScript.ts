@@ -101,6 +101,7 @@ export async function runTrial(
         "tryConfig.sh",
         "timedCopy.sh",
         "unloadedMounts.sh",
+        "testFiles.sh",
       ],
     }),
     quiet: quiet.join("\n"),

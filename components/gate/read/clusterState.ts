@@ -45,6 +45,7 @@ import type { ReleaseView } from "./readRelease";
 import type { ServerConfigView } from "./server/readServerConfig";
 import type { VeleroView } from "./backup/readVelero";
 import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./storage/readStorage";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import type { NodeView, PodView, StatefulSetView } from "../../cluster/readWorkload";
 import { deepFreeze, notKnown, observe, type Observed } from "./observed";
 import type { FoundServer, LikelyKeySecret } from "./server/findServers";
@@ -101,6 +102,8 @@ export interface ClusterState extends FluxState {
    * no path.
    */
   readonly storePlace: Observed<StorePlace | undefined>;
+  /** The server's volumes, and the containers that mount them. */
+  readonly fileLayout: Observed<V1StatefulSet>;
   readonly volumeUsers: Observed<readonly VolumeUser[]>;
   /** Sentences about the backup tools that copy the data volume, or run a command in the server's pod. */
   readonly backupTools: Observed<readonly string[]>;

@@ -25,6 +25,8 @@ import { releaseView } from "./readRelease";
 import { serverConfigView } from "./server/readServerConfig";
 import { claimView, storageClassView, volumeUses, volumeView } from "./storage/readStorage";
 import { withoutCopyContainer } from "../../cluster/copyContainer";
+import { fileLayout } from "./storage/fileLayout";
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { nodeView, podView, statefulSetView, type PodView, ordinalOf } from "../../cluster/readWorkload";
 import type { Reader } from "./reader";
 import { pendingContainers, pendingFields } from "./server/pendingContainers";
@@ -105,6 +107,7 @@ export function readNamespaced(reader: Reader) {
       object === undefined ? undefined : releaseView(object, namespace),
     ),
     statefulSet: then(set, (object) => (object === undefined ? undefined : statefulSetView(object))),
+    fileLayout: then(set, (object) => fileLayout((object ?? {}) as V1StatefulSet)),
     serverConfig: releaseObject.then(async (seen) => {
       const [map, beside] = await Promise.all([
         configMap,

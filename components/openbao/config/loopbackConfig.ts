@@ -21,6 +21,8 @@ export interface TrialServer extends LoopbackOptions {
   readonly rawStorage: boolean;
   /** True if `path` contains file storage instead of Raft data. @default false */
   readonly onFile?: boolean;
+  /** True if the Job has downloaded the declared plugins, so that the server must not try that again. @default false */
+  readonly hasPlugins?: boolean;
 }
 
 /**
@@ -51,7 +53,7 @@ export function loopbackConfig(source: ServerConfig, options: LoopbackOptions): 
  * @throws ServerConfigError if the source config cannot be parsed
  */
 export function trialConfig(source: ServerConfig, options: TrialServer): string {
-  const { rawStorage, maxEntryBytes, onFile, path } = options;
+  const { rawStorage, maxEntryBytes, onFile, hasPlugins, path } = options;
   const own = {
     // With the default timing, the single node would wait 5 to 10 s before it elects itself.
     ...ownConfig(options, { max_entry_size: String(maxEntryBytes), performance_multiplier: "1" }),
@@ -59,7 +61,13 @@ export function trialConfig(source: ServerConfig, options: TrialServer): string 
     cache_size: TRIAL_CACHE,
     ...(rawStorage && { raw_storage_endpoint: true }),
   };
-  return withSourceSettings(source, own, isInheritedByTrial);
+  const isSkipped = (key: string) => hasPlugins === true && key === "plugin_auto_download";
+  return withSourceSettings(source, own, (key) => isInheritedByTrial(key) && !isSkipped(key));
+}
+
+/** Returns the config for `bao plugin init`, which rejects a config with any setting that it would warn of. */
+export function pluginConfig(source: ServerConfig): string {
+  return withSourceSettings(source, {}, (key) => key.startsWith("plugin"));
 }
 
 /**

@@ -4,9 +4,10 @@
 import { posix } from "node:path";
 import { at, booleanAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
 import { serverContainer } from "../../cluster/serverContainer";
-import type { ServerConfig } from "./configBlocks";
+import { configBlocks, field, type ServerConfig } from "./configBlocks";
 import { Templated } from "./hclLiteral";
 import { configMap } from "./mergedConfig";
+import { topLevelFlag } from "./topLevelFlag";
 
 /**
  * A volume that is not shared between servers: it comes from a volumeClaimTemplate of the StatefulSet, or is
@@ -19,6 +20,8 @@ export interface OwnVolume {
   readonly at: string;
   /** The command lines of the init containers that can write to the volume, joined into one string. */
   readonly prepared: string;
+  /** True if an init container can write to the volume. */
+  readonly hasInit: boolean;
   /** The server's environment variables that refer to a file on the volume, such as a seal's credentials. */
   readonly variables: readonly (readonly [name: string, path: string])[];
 }
@@ -28,6 +31,10 @@ export interface VolumePath {
   readonly setting: string;
   readonly path: string;
   readonly volume: string;
+  /** True if an init container may create it, although its command line does not show that. */
+  readonly mayBePrepared: boolean;
+  /** True for a plugin_directory that the server creates and fills by itself. */
+  readonly isDownloaded?: boolean;
 }
 
 /** Settings for files that the server creates itself, provided that their directory exists. */
@@ -36,12 +43,25 @@ const CREATED_BY_SERVER = new Set(["file_path", "log_file", "pid_file"]);
 /** Host directories that exist on every Kubernetes node. */
 const ON_EVERY_NODE = /^\/(?:dev|etc\/(?:ssl|pki|localtime)|run|var\/run|usr\/share)\b/;
 
+/** Returns true for a hostPath volume whose content differs between the nodes. */
+export function isNodeFolder(volume: unknown): boolean {
+  return !ON_EVERY_NODE.test(textAt(volume, "hostPath", "path") ?? "/dev");
+}
+
+/** Returns true if the server creates its plugin_directory and downloads plugins into it at its start. */
+export function downloadsPlugins(config: ServerConfig): boolean {
+  return (
+    topLevelFlag(config, "plugin_auto_download") === true &&
+    configBlocks(config, "plugin").some(({ fields }) => field(fields, "image") !== undefined)
+  );
+}
+
 export function ownVolumes(statefulSet: unknown): OwnVolume[] {
   const pod = at(statefulSet, "spec", "template", "spec");
   const server = serverContainer(listAt(pod, "containers"));
   const claims = listAt(statefulSet, "spec", "volumeClaimTemplates").map(nameOf);
   const hostPathVolumes = listAt(pod, "volumes")
-    .filter((one) => !ON_EVERY_NODE.test(textAt(one, "hostPath", "path") ?? "/dev"))
+    .filter(isNodeFolder)
     .map((one) => textAt(one, "name") ?? "");
   const variables = listAt(server, "env").map(
     (one) => [textAt(one, "name") ?? "", (textAt(one, "value") ?? "").replace(/^file:\/\//, "")] as const,
@@ -52,10 +72,12 @@ export function ownVolumes(statefulSet: unknown): OwnVolume[] {
       "mountPath",
     );
     if (folder === undefined) return [];
+    const inits = initContainersOf(statefulSet, name);
     return {
       name: claims.includes(name) ? name : "hostPath",
       at: folder,
-      prepared: initContainerCommands(statefulSet, name),
+      prepared: inits.flatMap((one) => [...textsAt(one, "command"), ...textsAt(one, "args")]).join(" "),
+      hasInit: inits.length > 0,
       variables: variables.filter(
         ([key, path]) => path.startsWith(folder.replace(/\/*$/, "/")) && !/_RAFT_|LOG/.test(key),
       ),
@@ -69,6 +91,23 @@ export function ownVolumes(statefulSet: unknown): OwnVolume[] {
  */
 export function missingPaths(config: ServerConfig, volumes: readonly OwnVolume[]): VolumePath[] {
   const named = [...settings(configMap(config), []), ...volumes.flatMap(({ variables }) => variables)];
+  return missingOf(named, volumes).map((one) =>
+    one.setting === "plugin_directory" && downloadsPlugins(config) ? { ...one, isDownloaded: true } : one,
+  );
+}
+
+/** Returns those of the audit logs whose folder would be missing on a new server's volumes. */
+export function missingLogs(paths: readonly string[], volumes: readonly OwnVolume[]): VolumePath[] {
+  return missingOf(
+    paths.filter((path) => path.startsWith("/")).map((path) => ["file_path", path]),
+    volumes,
+  );
+}
+
+function missingOf(
+  named: readonly (readonly [setting: string, path: string])[],
+  volumes: readonly OwnVolume[],
+): VolumePath[] {
   return named.flatMap(([setting, path]) => {
     const own = volumes.find((one) => !posix.relative(one.at, path).startsWith(".."));
     if (own === undefined) return [];
@@ -82,7 +121,7 @@ export function missingPaths(config: ServerConfig, volumes: readonly OwnVolume[]
       /^(?:current|previous)_key$|_SEAL_/.test(setting) && /random|\brand\b/.test(own.prepared);
     return own.prepared !== "" && own.prepared.includes(top) && !isRandomKey
       ? []
-      : [{ setting, path, volume: own.name }];
+      : [{ setting, path, volume: own.name, mayBePrepared: own.hasInit }];
   });
 }
 
@@ -100,13 +139,10 @@ function settings(value: unknown, keys: readonly string[]): [setting: string, pa
   return Object.entries(text).flatMap(([key, one]) => settings(one, [...keys, key.toLowerCase()]));
 }
 
-function initContainerCommands(statefulSet: unknown, volume: string): string {
-  return listAt(statefulSet, "spec", "template", "spec", "initContainers")
-    .filter((one) =>
-      listAt(one, "volumeMounts").some(
-        (mount) => textAt(mount, "name") === volume && booleanAt(mount, "readOnly") !== true,
-      ),
-    )
-    .flatMap((one) => [...textsAt(one, "command"), ...textsAt(one, "args")])
-    .join(" ");
+function initContainersOf(statefulSet: unknown, volume: string): unknown[] {
+  return listAt(statefulSet, "spec", "template", "spec", "initContainers").filter((one) =>
+    listAt(one, "volumeMounts").some(
+      (mount) => textAt(mount, "name") === volume && booleanAt(mount, "readOnly") !== true,
+    ),
+  );
 }

@@ -2,7 +2,8 @@
 //
 // A trial counts only while the root key, the keyring, the mount tables of all namespaces, the OpenBao
 // version, the unseal method, the server's config and its pod template are unchanged. Step key-proof-cutover
-// has just read the first four from the store. The rest depends on who unseals:
+// has just read the first four from the store. It must also have tested the files that the server needs now.
+// The rest depends on who unseals:
 // - Key holders would have to unseal a new copy twice, so their trial counts at any age.
 // - With auto-unseal a trial never counts, because only a trial shows that the seal's key is still there.
 // - If this program has the key, a trial counts for an hour.
@@ -37,10 +38,12 @@ export async function setupDigest(ctx: StepContext): Promise<string | undefined>
 /**
  * Returns the facts of the last trial migration if that trial still counts.
  * @param setup the result of `setupDigest`
+ * @param needs the result of `needsDigest`. It is undefined if there is nothing to prove, or if the server is stopped.
  */
 export async function reusableTrial(
   { input, journal }: StepContext,
   setup: string | undefined,
+  needs?: string,
 ): Promise<Facts<"trial"> | undefined> {
   const entries = await journal.entries();
   const last = lastTrial(entries);
@@ -49,6 +52,7 @@ export async function reusableTrial(
   const [tried, now] = [last.observed, proof.observed];
   const isSameStore = SAME.every((fact) => tried[fact] !== undefined && tried[fact] === now[fact]);
   if (!isSameStore || tried.opener !== now.opener || tried.terms !== now.terms) return undefined;
+  if (needs !== undefined && tried.needs !== needs) return undefined;
   if (input.unseal === "people" && tried.opener === "people") {
     // An earlier release recorded no setup. That is no reason to ask the key holders again.
     const hasChanged = tried.setup !== undefined && setup !== undefined && tried.setup !== setup;

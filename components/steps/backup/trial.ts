@@ -4,7 +4,8 @@
 // store.
 // After: a copy of the store was migrated to Raft. A server with the same image and config was unsealed twice
 // on that copy, could open the storage entries, and showed the same content as the same copy on file storage. Key holders only have to unseal that
-// control if the migrated copy differs from the live server. The inventory has digests of the secrets that were read
+// control if the migrated copy differs from the live server. The test pod had only the files of a new server, and could
+// load the plugins and open the audit logs (leadProof.ts). The inventory has digests of the secrets that were read
 // from the copy, and the live server keeps running. If the last trial still counts, it is not repeated, and the
 // digests come from a new control instead, or with key holders from the live server (sinceTrial.ts).
 import { withoutRecentCreationTimes, withValues } from "../../openbao/inventory/baseline";
@@ -31,6 +32,8 @@ import { writeNames } from "../namesFile";
 import { concludeComparison, ON_TRIAL_COPY } from "../../run/comparisonLine";
 import { reusableTrial, setupDigest } from "./reusableTrial";
 import { explainForbidden } from "./entryProof";
+import { LeadProver, needsDigest } from "./leadProof";
+import { readServerNeeds, type ServerNeeds } from "./serverNeeds";
 import { examineSinceTrial } from "./sinceTrial";
 import { inventoryLabel, loadLiveInventory, planReading } from "./trialReading";
 import { amount } from "../../text/text";
@@ -66,6 +69,10 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, T
   setup: string;
   /** A keyed digest of the config for Raft that OpenBao has accepted. */
   raftConfig: string;
+  /** A keyed digest of the audit logs, plugins and other files that the test pod was tested for, if there were any. */
+  needs: string;
+  /** How many of those could not be tested. */
+  needsNotProven: number;
   /** True if the step ran no trial, because the last one still counts. The other fields are that trial's. */
   reused: boolean;
 }
@@ -83,6 +90,7 @@ const READS = [
   "strict",
   "namesFile",
   "trial",
+  "ownFilesWaived",
   "performanceMultiplier",
   "standbyReads",
   "keepCache",
@@ -107,12 +115,14 @@ export const trial: Step<"trial", typeof READS, Facts<"trial">> = {
 
   async act(ctx): Promise<Facts<"trial">> {
     const setup = await setupDigest(ctx);
-    const earlier = await reusableTrial(ctx, setup);
     const isRunning = isStarted(await readServerState(ctx));
     if (isRunning) await recordOldIssuers(ctx);
+    const server = isRunning ? await readServerNeeds(ctx) : undefined;
+    const needs = server && (await needsDigest(ctx, server));
+    const earlier = await reusableTrial(ctx, setup, needs);
     const since = earlier !== undefined && isRunning ? await examineSinceTrial(ctx, earlier) : {};
     if (earlier === undefined || since === undefined)
-      return { ...(isRunning ? await tryWhileRunning(ctx) : await tryWhileStopped(ctx)), setup };
+      return { ...(server ? await tryWhileRunning(ctx, server) : await tryWhileStopped(ctx)), setup, needs };
     ctx.log(
       "skipping the trial migration: the root key, the mounts and the OpenBao version are unchanged since the last trial",
       [],
@@ -145,8 +155,9 @@ async function nameRecordedChanges(
 }
 
 /** Runs the trial migration while the live server is running, and judges the migrated copy. */
-async function tryWhileRunning(ctx: Context): Promise<Facts<"trial">> {
+async function tryWhileRunning(ctx: Context, server: ServerNeeds): Promise<Facts<"trial">> {
   const { kube, input } = ctx;
+  const lead = new LeadProver(ctx, server);
   const { before, label } = await loadLiveInventory(ctx);
   const [{ options, prover, sampled, allowed, omitted }, raftConfig] = await Promise.all([
     planReading(ctx, before),
@@ -155,10 +166,12 @@ async function tryWhileRunning(ctx: Context): Promise<Facts<"trial">> {
   const { facts, migrated, control } = await runTrialMigration<Inventory>(ctx, {
     ...options,
     raftConfig,
+    lead,
     needsControl: async (copy, unsealMethod) =>
       (await prover.passes()) &&
       (unsealMethod !== "people" || differsFromLiveServer(ctx, withoutIssuers(before), copy, allowed)),
   }).catch(explainForbidden(ctx));
+  const needsNotProven = lead.conclude();
   const proof = await prover.conclude();
   const reference = withoutIssuers(control === undefined ? before : withoutSelfMade(control));
   const damaged = control === undefined ? [] : damagedItems(reference, migrated, allowed, before);
@@ -187,6 +200,7 @@ async function tryWhileRunning(ctx: Context): Promise<Facts<"trial">> {
     control: control !== undefined,
     changedByRestart,
     raftConfig: raftConfig?.digest,
+    needsNotProven,
   };
 }
 

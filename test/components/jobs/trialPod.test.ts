@@ -190,6 +190,23 @@ describe("the server's sidecars and init containers in the trial (I11)", () => {
     assert.equal(new Set(names(spec.volumes)).size, spec.volumes!.length);
   });
 
+  it("share an empty data volume with a test server that imitates a new server, while the script has the real one", () => {
+    const volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
+    const found = tried({ server: { volumeMounts }, pod }, { newServer: { prepared: ["data"] } });
+    const pathsOf = (volume: string) =>
+      [...found.spec.initContainers!, found.step].flatMap(({ name, volumeMounts = [] }) =>
+        volumeMounts.filter((one) => one.name === volume).map(({ mountPath }) => name + mountPath),
+      );
+    assert.deepEqual(pathsOf("server-data"), ["chown/data", "server-step/data", "step/openbao/data"]);
+    assert.deepEqual(pathsOf("data"), ["step/openbao/first-data", "step/openbao/source"]);
+    assert.deepEqual(found.step.env?.at(-1), { name: "MIGRATION_DATA_FOLDER", value: "/openbao/first-data" });
+  });
+
+  it("do not run for a new server's volume on which the server needs no file", () => {
+    const volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
+    assert.deepEqual(running(tried({ server: { volumeMounts }, pod }, { newServer: { prepared: [] } })), []);
+  });
+
   it("keep the user of the server's pod, which may be root, while the script does not", () => {
     const { spec } = tried({ server, pod });
     const users = [spec, spec.initContainers![0]!].map(({ securityContext: own }) => [

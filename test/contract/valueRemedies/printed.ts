@@ -15,6 +15,7 @@ import { judgeEdits } from "../../../components/release/edits/lostEdits";
 import { fluxRelease } from "../../../components/release/flux/helmRelease";
 import { contentOf } from "../../../components/release/record/manifestObjects";
 import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage";
+import { missingFileRemedy } from "../../../components/server/missingFileRemedy";
 
 export interface PrintedRemedy {
   /** The file that prints the values, relative to components/gate. */
@@ -37,6 +38,18 @@ function ofCheck(file: string, id: string): PrintedRemedy {
 }
 
 export const PRINTED: readonly PrintedRemedy[] = [
+  {
+    file: "../server/missingFileRemedy",
+    title: "files-on-volume",
+    remedy: (config, _state, set) =>
+      missingFileRemedy(config, set, [
+        { kind: "log", path: "/trail/a.log" },
+        { kind: "log", path: "/openbao/data/trail/a.log" },
+        { kind: "plugin", path: "/openbao/data/plugins/shelf" },
+        { kind: "file", path: "/openbao/data/ca.pem" },
+      ]),
+    affects: /^\+.*(?:initContainers|volumes|volumeMounts)\[openbao-(?:folder|plugin|file)-/,
+  },
   {
     file: "../release/edits/lostEdits",
     title: "live-edits",

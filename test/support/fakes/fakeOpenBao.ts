@@ -156,6 +156,7 @@ export class FakeOpenBao implements OpenBao {
           Array.isArray(server.capabilities) ? server.capabilities : (server.capabilities[one] ?? []);
         return { status: 200, body: { data: Object.fromEntries(paths.map((one) => [one, of(one)])) } };
       }
+      case "/v1/sys/audit":
       case "/v1/sys/auth":
         return { status: 200, body: { data: {} } };
       case "/v1/sys/mounts":

@@ -1,4 +1,9 @@
-import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths";
+import { OWN_FILES_CHECK } from "../../../run/stepInput";
+import { missingFileRemedy } from "../../../server/missingFileRemedy";
+import type { ClusterState } from "../../read/clusterState";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated } from "../../derived/progress";
 import { applyValues, restartServer } from "../shared/remedyParts";
@@ -89,7 +94,7 @@ export const configChecks: readonly Check[] = [
   },
   // See hashicorp/vault#8998; openbao builtin/audit/file, open.
   {
-    id: "files-on-volume",
+    id: OWN_FILES_CHECK,
     stage: "cutover",
     hazard: {
       ids: ["I52"],
@@ -99,28 +104,35 @@ export const configChecks: readonly Check[] = [
     waivable: true,
     followersOnly: true,
     examines:
-      "paths in the server config that exist only on the first server's volumes, and what init containers create there",
-    judge: (state) => {
+      "paths in the server config and of audit devices that exist only on the first server's volumes, and what init containers create there",
+    judge: (state, migration) => {
       const expected =
         "only files that every server has: in its image, in a Secret, or created by an init container";
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
-      const { claims } = state;
       return judgeObserved(state.serverConfig, expected, (config) => {
         if (config === undefined)
           return notApplicable("the server config was not found (see check server-config)");
-        const unshared = valueOr(claims, []).filter((one) => one.accessModes.includes("ReadWriteOncePod"));
-        // The steps follower-N create the audit log's folder themselves, provided that a Job can mount the
-        // volume while the server is using it.
-        const isCreatedByStep = ({ setting, volume }: (typeof config.missing)[number]) =>
-          setting === "file_path" &&
-          volume === "audit" &&
-          !unshared.some(({ template }) => template === volume);
-        return failIfAny(
-          config.missing
-            .filter((one) => !isCreatedByStep(one))
-            .map(({ setting, path, volume }) => `${setting} ${path} on the ${volume} volume`),
-          "no file exists only on the first server's volumes",
+        const layout = valueOr(state.fileLayout, {});
+        const missing = [...config.missing, ...missingApiLogs(state, layout, config.missing)].filter(
+          (one) => !isCreatedByStep(state, one),
+        );
+        const certain = missing.filter((one) => one.isDownloaded !== true && !isLeftToTrial(state, one));
+        if (missing.length === 0) return pass("no file exists only on the first server's volumes", expected);
+        // The verdict is not "pass", because the config is rejected if it waives a check that passes, and earlier releases
+        // needed a waiver here.
+        if (certain.length === 0)
+          return notApplicable(`a new server or its init containers may create ${describePaths(missing)}`);
+        const logs = certain.filter(({ setting }) => setting === "file_path");
+        return fail(
+          describePaths(certain),
           expected,
+          logs.length === certain.length
+            ? missingFileRemedy(
+                migration,
+                layout,
+                logs.map(({ path }) => ({ kind: "log", path })),
+              )
+            : undefined,
         );
       });
     },
@@ -132,3 +144,35 @@ export const configChecks: readonly Check[] = [
     ],
   },
 ];
+
+/**
+ * Returns the logs of the audit devices that were enabled through the API, and whose folder a new server lacks. Without
+ * the init containers' commands, only a volume that none of them prepares is certain to lack it.
+ */
+function missingApiLogs(
+  { token }: ClusterState,
+  layout: V1StatefulSet,
+  declared: readonly VolumePath[],
+): VolumePath[] {
+  const logs = token.known ? (valueOr(token.value.auditLogs, undefined) ?? []) : [];
+  const paths = logs.map(({ path }) => path).filter((path) => !declared.some((one) => one.path === path));
+  return missingLogs(paths, ownVolumes(layout)).filter(({ mayBePrepared }) => !mayBePrepared);
+}
+
+/** The steps follower-N create the folder of an audit log, if a Job can mount the volume while the server is using it. */
+function isCreatedByStep({ claims }: ClusterState, { setting, volume }: VolumePath): boolean {
+  const unshared = valueOr(claims, []).filter((one) => one.accessModes.includes("ReadWriteOncePod"));
+  return (
+    setting === "file_path" && volume === "audit" && !unshared.some(({ template }) => template === volume)
+  );
+}
+
+/** The trial migration runs the init containers on empty volumes, and then tests the plugins and the audit logs. */
+function isLeftToTrial({ method }: ClusterState, { setting, volume, mayBePrepared }: VolumePath): boolean {
+  const isTested = ["plugin_directory", "file_path"].includes(setting) && volume !== "hostPath";
+  return method.fromFileStorage && mayBePrepared && isTested;
+}
+
+function describePaths(paths: readonly VolumePath[]): string {
+  return shortList(paths.map(({ setting, path, volume }) => `${setting} ${path} on the ${volume} volume`));
+}

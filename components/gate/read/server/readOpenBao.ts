@@ -10,6 +10,7 @@ import {
 import { hasStandbyReads } from "../../../openbao/config/standbyReads";
 import { VOTE_PATHS } from "../../../openbao/raftVotes";
 import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespaces";
+import { readAuditLogs, type AuditLog } from "../../../openbao/neededFiles";
 import { mountsOfCopy } from "../../../openbao/passiveEngines";
 import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
 import { booleanAt, numberAt, textsAt } from "../../../cluster/fields";
@@ -39,6 +40,8 @@ export interface TokenView {
   readonly capabilities: Observed<Readonly<Record<string, readonly string[]>>>;
   /** The token's remaining lifetime in seconds. 0 means that the token never expires. */
   readonly ttlSeconds: Observed<number>;
+  /** The files of the audit devices. Undefined if the token may not read them. */
+  readonly auditLogs: Observed<readonly AuditLog[] | undefined>;
   readonly closedNamespaces: Observed<readonly ClosedNamespace[]>;
   /**
    * The types of the OpenBao mounts that may change external systems on their own. Read only if the migration method
@@ -112,7 +115,7 @@ export async function tokenView(
   servesWholeCopy = false,
 ): Promise<TokenView> {
   const granted = capabilitiesOf(bao, token, timeoutMs);
-  const [rejected, peers, capabilities, ttlSeconds, closed, actingMounts] = await Promise.all([
+  const [rejected, peers, capabilities, ttlSeconds, closed, auditLogs, actingMounts] = await Promise.all([
     observe(
       "the token's validity",
       timeoutMs,
@@ -126,6 +129,7 @@ export async function tokenView(
     ),
     observe("the token's time to live", timeoutMs, () => ttlOf(bao, token, timeoutMs)),
     observe("OpenBao's namespaces", timeoutMs, () => closedNamespaces(bao, token)),
+    observe("OpenBao's audit devices", timeoutMs, () => readAuditLogs(bao, token)),
     servesWholeCopy
       ? observe("OpenBao's mounts", timeoutMs, async () => (await mountsOfCopy(bao, token)).acting)
       : notKnown("not asked"),
@@ -136,6 +140,7 @@ export async function tokenView(
     capabilities,
     ttlSeconds: ttlSeconds.known ? ttlSeconds.value : ttlSeconds,
     closedNamespaces: closed,
+    auditLogs,
     actingMounts,
   };
 }

@@ -107,6 +107,34 @@ describe("what does no harm to a follower is not reported", () => {
 });
 
 describe("files that only the first server has (I52)", () => {
+  const onData = (settings: string, pod: Record<string, unknown> = {}) =>
+    withServer(
+      withListener(standaloneFixture(), `address = "[::]:8200"\n}\n${settings}\ntelemetry {`),
+      { volumeMounts: [{ name: "data", mountPath: "/openbao/data" }] },
+      pod,
+    );
+  const PLUGINS = 'plugin_directory = "/openbao/data/plugins"';
+
+  it("include the folder of an audit device that was enabled through the API, whose remedy has no restart", async () => {
+    const fixture = onData("");
+    const options = { file_path: "/openbao/data/trail/a.log" };
+    fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
+    const row = (await reportOn(fixture)).rows.find(({ check }) => check.id === "files-on-volume")!;
+    assert.equal(row.judgement.found, "file_path /openbao/data/trail/a.log on the data volume");
+    assert.match(JSON.stringify(row.remedy), /- mkdir.*- \/openbao\/data\/trail".*Do not restart/);
+  });
+
+  it("do not include plugins that each server downloads, and an earlier waiver for them stays valid", async () => {
+    const fixture = onData(`${PLUGINS}\nplugin_auto_download = true\nplugin "secret" "a" { image = "a" }`);
+    assert.deepEqual(await complaints(fixture), []);
+    assert.deepEqual((await reportOn(fixture, waiver("files-on-volume"))).config, []);
+  });
+
+  it("are left to the trial migration if an init container may provide the plugins", async () => {
+    const initContainers = [{ name: "install", volumeMounts: [{ name: "data" }] }];
+    assert.deepEqual(await complaints(onData(PLUGINS, { initContainers })), []);
+  });
+
   it("are found by a variable, such as the credentials of a seal", async () => {
     const fixture = withServer(
       standaloneFixture(),

@@ -165,13 +165,15 @@ describe("step follower, when it prepares a new server's audit volume (I52),", (
   simulateTime();
 
   /** Returns the audit logs whose folders a Job creates on the follower's audit volume. */
-  const madeFor = async (log: string): Promise<(string | undefined)[]> => {
+  const madeFor = async (log: string, isDeclared = true): Promise<(string | undefined)[]> => {
     const fixture = jobsEnd(twoPods(true), 0, { logs: 1 });
     fixture.kube.answer("text", LOG, () => START);
     const volumeClaimTemplates = [{ metadata: { name: "audit" } }];
     fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
     const text = `storage "raft" {}\naudit "file" "file/" {\n options {\n file_path = "${log}"\n }\n}`;
-    fixture.serverConfig(text);
+    fixture.serverConfig(isDeclared ? text : 'storage "raft" {}');
+    const devices = { "file/": { type: "file", options: { file_path: log } } };
+    fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": devices };
     await follower.act(fixture.context);
     return fixture.kube.writes.flatMap(({ verb, path, body }) =>
       verb === "create" && path === JOBS ? [fileOfJob(body as V1Job, "logs")] : [],
@@ -180,6 +182,9 @@ describe("step follower, when it prepares a new server's audit volume (I52),", (
 
   it("creates the audit log's subfolder in a Job, because the server would create it with unusable permissions", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/logs/a.log"), ["logs/a.log\n"]));
+
+  it("gets its folder also if the device was enabled through the API", async () =>
+    assert.deepEqual(await madeFor("/openbao/audit/logs/a.log", false), ["logs/a.log\n"]));
 
   it("runs no Job if the audit log is at the root of the volume", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/a.log"), []));

@@ -1,0 +1,150 @@
+// Collects what the server needs beside its storage entries, and decides which pod the trial migration has to imitate.
+import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
+import { posix } from "node:path";
+import { serverContainer } from "../../cluster/serverContainer";
+import { placeOf } from "../../jobs/pathPlace";
+import { helperContainers } from "../../jobs/trialContainers";
+import { topLevel, type ServerConfig } from "../../openbao/config/configBlocks";
+import { trialSettings } from "../../openbao/config/loopbackConfig";
+import { auditDevices } from "../../openbao/config/serverConfig";
+import { downloadsPlugins, missingPaths, ownVolumes } from "../../openbao/config/volumePaths";
+import {
+  isLogFile,
+  readAuditLogs,
+  readDatabaseNeeds,
+  readPlugin,
+  type AuditLog,
+  type Plugin,
+} from "../../openbao/neededFiles";
+import { listMounts, type Mount } from "../../openbao/passiveEngines";
+import type { StepContext } from "../../run/step";
+import type { MissingFile } from "../../server/missingFileRemedy";
+import { serverConfig } from "../../server/renderedConfig";
+import { findPod, readStatefulSet } from "../../server/serverPods";
+import { clean } from "../../text/text";
+import { sharedVolumes } from "../auditVolumes";
+
+/** A file that the server needs. */
+export interface Need extends MissingFile {
+  /** Who needs the file, in words, such as "audit device file/". */
+  readonly user: string;
+  /** True for a plugin that the server downloads by itself. */
+  readonly isDownloaded?: boolean;
+  /** The mount of a plugin. It is tested with a request, and every other need by a test of its path. */
+  readonly mount?: Mount;
+}
+
+export interface ServerNeeds {
+  readonly set: V1StatefulSet;
+  /** True if the test server gets the empty volumes of a new server, and false if it gets those of the first server. */
+  readonly isNewServer: boolean;
+  readonly pluginDirectory: string | undefined;
+  /** True if a new server downloads its plugins to its own volume, where the first server has them already. */
+  readonly downloadsToVolume: boolean;
+  /** The init containers that the running pod lacks or has in another form. Nothing shows yet that they work. */
+  readonly untriedInits: readonly string[];
+  readonly needs: readonly Need[];
+  /** What could not be read, in words. */
+  readonly unread: readonly string[];
+}
+
+export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promise<ServerNeeds> {
+  const { release, replicas, ownFilesWaived } = ctx.input;
+  const [bao, token] = [ctx.bao(`${release}-0`), await ctx.token()];
+  const [set, pod, config, mounts, enabled] = await Promise.all([
+    readStatefulSet(ctx),
+    findPod(ctx, `${release}-0`),
+    serverConfig(ctx),
+    listMounts(bao, token),
+    readAuditLogs(bao, token),
+  ]);
+  const isNewServer = replicas > 1 && ownFilesWaived !== true && !sealNeedsOwnVolume(config, set);
+  const absolute = (path: string): string =>
+    posix.resolve("/", serverContainer(set.spec?.template.spec?.containers)?.workingDir ?? "", path);
+  const directory = topLevel(config, "plugin_directory");
+  const pluginDirectory = typeof directory === "string" && directory !== "" ? absolute(directory) : undefined;
+  const downloads = downloadsPlugins(config);
+  const ofPlugin = ({ path }: Mount, { name, command = name, sha256, isFromImage }: Plugin): Need => ({
+    kind: "plugin",
+    user: `mount ${clean(path)} (plugin ${clean(name)})`,
+    path: posix.join(pluginDirectory ?? "/openbao/plugins", command),
+    sha256,
+    isDownloaded: downloads && isFromImage === true,
+  });
+
+  const logs = new Map([...declaredLogs(config), ...(enabled ?? [])].map((log) => [absolute(log.path), log]));
+  const needs: Need[] = [...logs]
+    .map(([path, { device, mustExist }]): Need => {
+      return { kind: "log", user: `audit device ${clean(device)}`, path, mustExist };
+    })
+    .filter((log) => !isProvided(set, log));
+  const unread = enabled === undefined ? ["the token may not read the audit devices (sys/audit)"] : [];
+  for (const mount of mounts) {
+    if (mount.builtIn === undefined) {
+      const type = /(?:^|\/)auth\//.test(mount.storage) ? "auth" : "secret";
+      const plugin = await readPlugin(bao, token, { type, name: mount.type, version: mount.version ?? "" });
+      needs.push({ ...ofPlugin(mount, plugin ?? { name: mount.type }), mount });
+    } else if (mount.builtIn === "database") {
+      const found = await readDatabaseNeeds(bao, token, mount);
+      if (found === undefined) unread.push(`the connections of mount ${clean(mount.path)} cannot be read`);
+      for (const [setting, path] of found?.files ?? [])
+        needs.push({ kind: "file", user: `mount ${clean(mount.path)} (${clean(setting)})`, path });
+      // Without plugin_directory, a server has only built-in plugins.
+      if (pluginDirectory !== undefined)
+        needs.push(...(found?.plugins ?? []).map((one) => ofPlugin(mount, one)));
+    }
+  }
+  const isOnOwnVolume = (path: string): boolean => placeOf(set, path).kind === "server";
+  const downloadsToVolume =
+    isNewServer && downloads && pluginDirectory !== undefined && isOnOwnVolume(pluginDirectory);
+  return {
+    set,
+    isNewServer,
+    pluginDirectory,
+    downloadsToVolume,
+    untriedInits: untriedInits(set, pod),
+    needs: needs
+      // The first server keeps its own volumes.
+      .filter(({ path }) => isNewServer || !isOnOwnVolume(path))
+      // The test server downloads such a file itself when it starts, which is after the test of the paths.
+      .filter(({ mount, isDownloaded }) => mount !== undefined || isDownloaded !== true || downloadsToVolume),
+    unread,
+  };
+}
+
+function untriedInits(set: V1StatefulSet, running: V1Pod | undefined): string[] {
+  // The image is not compared, because admission webhooks often rewrite it.
+  const formOf = ({ name, command, args }: V1Container): string => JSON.stringify([name, command, args]);
+  const tried = (running?.spec?.initContainers ?? []).map(formOf);
+  const { inits } = helperContainers(set.spec?.template.spec);
+  return inits.filter((one) => !tried.includes(formOf(one))).map(({ name }) => name);
+}
+
+/** The next pod also enables the devices that were added to the config after the running server had started. */
+function declaredLogs(config: ServerConfig): AuditLog[] {
+  return auditDevices(config).flatMap(({ type, path: device, file_path: path }) =>
+    type === "file" && path !== undefined && isLogFile(path) ? [{ device, path }] : [],
+  );
+}
+
+/**
+ * Returns true if every server has the folder of this log. That is so at the top of its own volumes and of an emptyDir, and
+ * anywhere on the audit volume, where the steps follower-N create the folders.
+ */
+function isProvided(set: V1StatefulSet, { path, mustExist }: Need): boolean {
+  const { kind, mount, volume } = placeOf(set, path);
+  if (mount === undefined || mount.readOnly === true || mustExist === true) return false;
+  if (kind === "server" && mount.name === "audit" && sharedVolumes(set).includes("audit")) return true;
+  const isAtTop = posix.relative(mount.mountPath, posix.dirname(path)) === "";
+  return isAtTop && (kind === "server" || volume?.emptyDir !== undefined);
+}
+
+/**
+ * Returns true if a test server could not start without the first server's volumes, for example because the seal's key is
+ * there. Check files-on-volume refuses that with the true cause.
+ */
+function sealNeedsOwnVolume(config: ServerConfig, set: V1StatefulSet): boolean {
+  return missingPaths(trialSettings(config), ownVolumes(set)).some(
+    ({ setting }) => setting !== "plugin_directory",
+  );
+}

@@ -1,0 +1,306 @@
+import assert from "node:assert/strict";
+import type { V1Container, V1Job, V1PodSpec } from "@kubernetes/client-node";
+import { parse } from "yaml";
+import { partsOf, type Snippet } from "../../../../components/config/remedy";
+import { takeInventory } from "../../../../components/openbao/inventory/inventory";
+import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import type { AnyContext, Refused } from "../../../../components/run/step";
+import { trial } from "../../../../components/steps/backup/trial";
+import { served } from "../../../support/comparing";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
+import { trialJobs } from "../../../support/fakes/trialJobs";
+import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
+import { printed } from "../../../support/printed";
+import { refuses } from "../../../support/refuses";
+
+const SUM = "ab".repeat(32);
+const DATA = { name: "data", mountPath: "/openbao/data" };
+const PLUGINS = { name: "plugins", mountPath: "/plugins" };
+const STORAGE =
+  'listener "tcp" {\n address = "[::]:8200"\n tls_disable = 1\n}\nstorage "file" { path = "/openbao/data" }\n';
+
+const auditing = (path: string, options: object = {}) => ({
+  "GET sys/audit": { "file/": { type: "file", options: { file_path: path, ...options } } },
+});
+const plugin = (entry: object = {}) => ({
+  "GET sys/mounts": { "shelf/": { type: "shelf", uuid: "u", running_sha256: SUM } },
+  "GET sys/plugins/catalog/secret/shelf": { command: "shelf", sha256: SUM, ...entry },
+});
+const database = (url: string, more: object = {}) => ({
+  "GET sys/mounts": { "db/": { type: "database", uuid: "u" } },
+  "LIST db/config": { keys: ["a"] },
+  "GET db/config/a": { plugin_name: "pg", connection_details: { connection_url: url } },
+  "GET sys/plugins/catalog/database/pg": { builtin: true },
+  ...more,
+});
+
+interface Installation {
+  readonly api?: ModelContent["more"];
+  readonly config?: string;
+  readonly server?: Partial<V1Container>;
+  readonly pod?: Partial<V1PodSpec>;
+  /** Matches the tests that fail in the Job. @default none */
+  readonly lacks?: RegExp;
+  /** The servers on which the mount shelf/ is dead. @default none */
+  readonly deadOn?: readonly string[];
+}
+
+const testsOf = ({ spec }: V1Job): string[] =>
+  (spec?.template.metadata?.annotations?.["openbao-raft-migration/tests"] ?? "").split("\n").slice(0, -1);
+
+async function installed({ api = {}, config = "", server, pod, lacks, deadOn = [] }: Installation) {
+  const fixture = await new StepFixture("trial").serverConfig(STORAGE + config).provenKey();
+  const { kube } = fixture;
+  const volumeMounts = [DATA, { name: "audit", mountPath: "/openbao/audit" }, PLUGINS];
+  const spec = {
+    volumes: [{ name: "plugins", emptyDir: {} }],
+    ...pod,
+    containers: [{ name: "openbao", image: "bao", volumeMounts, ...server }],
+  };
+  const volumeClaimTemplates = ["data", "audit"].map((name) => ({ metadata: { name } }));
+  kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates, template: { spec } } });
+  const content: ModelContent = { ...modelContent(), more: { ...api } };
+  const hmacKey = await inventoryKey(kube, "openbao");
+  const before = await takeInventory(new ModelOpenBao(content), "token", { hmacKey, namesOnly: true });
+  for (const label of ["backup", "cutover"]) await saveInventory(kube, "openbao", label, before);
+  const { jobs, ends, copy } = trialJobs(fixture, () => content);
+  const whole = ends.log;
+  ends.log = (job) =>
+    testsOf(job)
+      .map((test, line) => (lacks?.test(test) === true ? `@lacks ${line}\n` : ""))
+      .join("") + whole(job);
+  const unseals: string[] = [];
+  const bao = intercepted(
+    { bao: (name) => (name === "trial" ? copy() : served(fixture.context, new ModelOpenBao(content))(name)) },
+    ({ pod: name, path }) => {
+      if (path === "/v1/sys/seal") unseals.push(name);
+      return path.endsWith("?help=1") ? { status: deadOn.includes(name) ? 404 : 200, body: {} } : undefined;
+    },
+  );
+  const run = (input: Partial<AnyContext["input"]> = {}) =>
+    trial.act({ ...fixture.with({ replicas: 3, ...input }), bao });
+  return { fixture, content, jobs, ends, unseals, run, said: () => fixture.said.join("\n") };
+}
+
+/** Returns the Helm values of a refusal's remedy, below `server`. */
+function valuesOf({ remedy }: Refused): Record<string, V1Container[]> {
+  const { snippet } = partsOf(remedy).find(
+    (part) => typeof part !== "string" && "snippet" in part,
+  ) as Snippet;
+  return (parse(snippet.join("\n")) as { server: Record<string, V1Container[]> }).server;
+}
+
+const imitatesNewServer = (job?: V1Job): boolean => JSON.stringify(job).includes('"name":"server-data"');
+
+describe("the trial migration and the audit devices (I52)", () => {
+  it("refuses a folder that only the first data volume has before any unseal, and offers an init container", async () => {
+    const { run, unseals } = await installed({ api: auditing("/openbao/data/trail/a.log"), lacks: /^log / });
+    const refused = await refuses(
+      run(),
+      "I52",
+      /audit device file\/ cannot open \/openbao\/data\/trail\/a\.log/,
+    );
+    const [{ command, volumeMounts }] = valuesOf(refused)["extraInitContainers"] as [V1Container];
+    assert.deepEqual([command, volumeMounts, unseals], [["mkdir", "-p", "/openbao/data/trail"], [DATA], []]);
+  });
+
+  it("refuses a folder that only the running container has, also for one server, and never advises a restart", async () => {
+    const { run } = await installed({ api: auditing("/trail/a.log"), lacks: /^log / });
+    const refused = await refuses(
+      run({ replicas: 1 }),
+      "I52",
+      /next pod would lack.*Do not restart the server/s,
+    );
+    assert.match(JSON.stringify(valuesOf(refused)), /"emptyDir":\{\}.*"mountPath":"\/trail"/);
+    assert.doesNotMatch(printed(refused), /delete pod/);
+  });
+
+  it("does not paste a path that Helm would read as a template", async () => {
+    const { run } = await installed({ api: auditing("/{{ .x }}/a.log"), lacks: /^log / });
+    assert.doesNotMatch(JSON.stringify(valuesOf(await refuses(run(), "I52"))), /\{\{/);
+  });
+
+  for (const path of ["STDOUT", "discard", "/dev/stdout", "/openbao/data/a.log", "/openbao/audit/new/a.log"])
+    it(`has nothing to test or to say for ${path}`, async () => {
+      const { run, jobs, said } = await installed({ api: auditing(path), lacks: /./ });
+      assert.deepEqual([(await run()).needs, testsOf(jobs[0]!)], [undefined, []]);
+      assert.doesNotMatch(said(), /I52/);
+    });
+
+  it("requires the file itself if the device has mode 0000", async () => {
+    const { run } = await installed({
+      api: auditing("/openbao/audit/a.log", { mode: "0000" }),
+      lacks: /^file /,
+    });
+    await refuses(run(), "I52", /touch/);
+  });
+
+  for (const input of [{ replicas: 1 }, { ownFilesWaived: true }])
+    it(`leaves the first server its own volumes with ${JSON.stringify(input)}`, async () => {
+      const { run, jobs } = await installed({ api: auditing("/openbao/data/trail/a.log"), lacks: /./ });
+      await run(input);
+      assert.equal(imitatesNewServer(jobs[0]), false);
+    });
+
+  it("leaves the test server the data volume if the seal's key is there", async () => {
+    const { run, jobs } = await installed({
+      config: 'seal "static" { current_key = "file:///openbao/data/key" }',
+    });
+    await run();
+    assert.equal(imitatesNewServer(jobs[0]), false);
+  });
+
+  const NOT_PROVEN: Record<string, [Installation, RegExp]> = {
+    "a claim that the test pod does not mount": [
+      { pod: { volumes: [{ name: "plugins", persistentVolumeClaim: { claimName: "logs" } }] }, lacks: /./ },
+      /does not mount the volume plugins/,
+    ],
+    "a folder of the node": [
+      { pod: { volumes: [{ name: "plugins", hostPath: { path: "/srv" } }] } },
+      /only on the first server's node/,
+    ],
+    "a folder that the postStart hook creates": [
+      {
+        server: { lifecycle: { postStart: { exec: { command: ["mkdir", "/plugins/trail"] } } } },
+        lacks: /./,
+      },
+      /the postStart hook/,
+    ],
+  };
+  for (const [what, [installation, why]] of Object.entries(NOT_PROVEN))
+    it(`warns that a log is not proven in ${what}`, async () => {
+      const { run, said } = await installed({ api: auditing("/plugins/trail/a.log"), ...installation });
+      assert.equal((await run()).needsNotProven, 1);
+      assert.match(said(), /not proven .* needs \/plugins\/trail\/a\.log/);
+      assert.match(said(), why);
+    });
+});
+
+describe("the trial migration and the plugins (I52)", () => {
+  const COPIED = { api: plugin(), config: 'plugin_directory = "/plugins"', deadOn: ["trial"] };
+  const FETCH = { name: "fetch", command: ["wget"], volumeMounts: [PLUGINS] };
+
+  it("refuses a mount that is dead only on the test server, and names its plugin and plugin_directory", async () => {
+    const { run } = await installed(COPIED);
+    const words = /mount shelf\/ \(plugin shelf\) does not load from plugin_directory \/plugins/;
+    const [init] = valuesOf(await refuses(run(), "I52", words, / cp .*openbao-0:\/plugins\/shelf/))[
+      "extraInitContainers"
+    ]!;
+    assert.deepEqual(init?.command?.slice(-3), ["/plugins/shelf", SUM, "URL"]);
+  });
+
+  for (const deadOn of [[], ["trial", "openbao-0"]])
+    it(`passes without a word if the mount is dead on ${deadOn.length} servers`, async () => {
+      const { run, said } = await installed({ ...COPIED, deadOn });
+      await run();
+      assert.doesNotMatch(said(), /I52/);
+    });
+
+  it("runs the init container of the data volume on an empty one, and refuses if it only makes the folder", async () => {
+    const { run, jobs } = await installed({
+      ...COPIED,
+      config: 'plugin_directory = "/openbao/data/plugins"',
+      pod: { initContainers: [{ name: "folder", command: ["mkdir", "plugins"], volumeMounts: [DATA] }] },
+    });
+    await refuses(run(), "I52", /Each new server starts with empty volumes/);
+    assert.equal(jobs[0]?.spec?.template.spec?.initContainers?.[0]?.volumeMounts?.[0]?.name, "server-data");
+  });
+
+  async function withFailingInit() {
+    const found = await installed({ ...COPIED, pod: { initContainers: [FETCH] } });
+    const initContainerStatuses = [{ name: "fetch", state: { terminated: { exitCode: 1 } } }];
+    found.ends.status = () =>
+      found.jobs.length > 1 ? {} : { phase: "Failed", initContainerStatuses, containerStatuses: [] };
+    return found;
+  }
+
+  it("warns if an init container fails only in the trial", async () => {
+    const { fixture, run, said } = await withFailingInit();
+    fixture.kube.patch(`${PODS}/openbao-0`, { spec: { initContainers: [FETCH] } });
+    await run();
+    assert.match(said(), /not proven .* the container fetch, which may provide it, did not run/);
+  });
+
+  it("refuses if the init container that fails has never run in a server's pod", async () => {
+    await refuses((await withFailingInit()).run(), "I52", /fetch failed .* has never run it/);
+  });
+
+  it("downloads a declared plugin once, and only warns if that fails", async () => {
+    const { run, said, fixture } = await installed({
+      ...COPIED,
+      api: plugin({ oci: true }),
+      config: `plugin_directory = "/openbao/data/p"\nplugin_auto_download = true\nplugin "secret" "shelf" { image = "i" }`,
+    });
+    await run();
+    assert.match(said(), /not proven .* could not download/);
+    const files = fixture.kube.writes.map(({ body }) => (body as { data?: Record<string, string> })?.data);
+    const secret = files.find((data) => data?.["plugins.hcl"] !== undefined)!;
+    assert.doesNotMatch(atob(secret["start-1.hcl"]!), /plugin_auto_download/);
+  });
+
+  it("only warns with jobImage, which lacks the files of the server's image", async () => {
+    assert.equal((await (await installed(COPIED)).run({ jobImage: "tools" })).needsNotProven, 1);
+  });
+});
+
+describe("the trial migration and the files of database connections (I52)", () => {
+  const URLS = [
+    "postgresql://{{username}}:hunter2@db/x?sslmode=verify-full&sslrootcert=%2Fopenbao%2Fdata%2Fca.pem",
+    "host=db%20password=/hunter2%20sslrootcert='/openbao/data/ca.pem'",
+  ];
+  for (const url of URLS)
+    it(`refuses a file that only the first data volume has, and shows nothing else of ${url.slice(0, 10)}`, async () => {
+      const { run, jobs } = await installed({ api: database(url), lacks: /\/openbao\/data\// });
+      const refused = await refuses(
+        run(),
+        "I52",
+        /mount db\/ \(sslrootcert\) cannot open \/openbao\/data\/ca\.pem/,
+      );
+      assert.doesNotMatch(printed(refused) + JSON.stringify(jobs), /hunter2/);
+    });
+
+  it("refuses nothing if the first server lacks the file, too", async () => {
+    const { run } = await installed({ api: database(URLS[0]!), lacks: /ca\.pem/ });
+    assert.equal((await run()).needsNotProven, undefined);
+  });
+
+  it("warns of a missing file and a missing database plugin that the running container may have", async () => {
+    const { run, said } = await installed({
+      api: database("x://db?sslkey=/tmp/key", { "GET sys/plugins/catalog/database/pg": { command: "pg" } }),
+      config: 'plugin_directory = "/plugins"',
+      lacks: /./,
+    });
+    await run();
+    assert.match(said(), /needs \/tmp\/key, but .* \(plugin pg\) needs \/plugins\/pg, but .* is not known/);
+  });
+});
+
+describe("a trial that key holders have unsealed (I52)", () => {
+  const CUTOVER = { unseal: "people", step: "trial-cutover" } as const;
+
+  async function afterTrial(api: ModelContent["more"], recorded: object = {}) {
+    const found = await installed({ api, lacks: /late/ });
+    const { fixture, run } = found;
+    const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
+    await fixture.done("key-proof", proof);
+    await fixture.done("trial", { ...(await run({ unseal: "people" })), mounts: "m", ...recorded });
+    await fixture.done("key-proof-cutover", { ...proof, mounts: "m", opener: "people" });
+    return found;
+  }
+
+  it("counts at the cutover while the server needs the same files", async () => {
+    assert.equal((await (await afterTrial(auditing("/tmp/a.log"))).run(CUTOVER)).reused, true);
+  });
+
+  it("does not cover an audit device that was enabled afterwards", async () => {
+    const { content, run } = await afterTrial(auditing("/tmp/a.log"));
+    Object.assign(content.more!, auditing("/late/a.log"));
+    await refuses(run(CUTOVER), "I52", /\/late\/a\.log.*Roll back first/s);
+  });
+
+  it("is repeated if an earlier release ran it, which tested no file", async () => {
+    const { run } = await afterTrial(auditing("/tmp/a.log"), { needs: undefined });
+    assert.equal((await run(CUTOVER)).reused, undefined);
+  });
+});
