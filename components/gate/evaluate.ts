@@ -7,6 +7,7 @@ import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
 import { isOnlyFinding } from "./diagnosis/stopsRun";
 import { isDown, observedStage, isDone, endsOutage } from "./derived/progress";
+import { otherFilesAhead } from "./approval/otherFilesAhead";
 import { differencesAhead } from "./approval/raftDifferences";
 import type { GateReport } from "./report";
 import type { ClusterState } from "./read/clusterState";
@@ -64,6 +65,7 @@ export function evaluate(
     config: [...findings, ...waivers],
     seal: isUnhealthy ? [] : describeSeal(state, config),
     differences: differencesAhead(state, config),
+    otherFiles: otherFilesAhead(state, config),
     diagnosis,
     ...(isGuessed(result) && { isGuessed: true }),
     ...(isUnhealthy && { unhealthy: diagnosis }),

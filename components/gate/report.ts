@@ -7,6 +7,7 @@ import type { RollbackMode } from "../config/rollbackMode";
 import type { Diagnosis } from "./diagnosis/diagnosis";
 import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
 import type { Difference } from "../openbao/differences/differences";
+import { otherFileLines, type OtherFiles } from "../run/otherFiles";
 import { differenceLines } from "./approval/raftDifferences";
 import { valueOr, type Observed } from "./read/observed";
 import { diagnosisJson, type Status } from "./status/status";
@@ -31,6 +32,8 @@ export interface GateReport extends Findings {
   readonly seal: readonly string[];
   /** How the mounts of this store will behave differently on Raft. */
   readonly differences: Observed<readonly Difference[]>;
+  /** The user's files on the first server's volumes, while the cutover lies ahead. */
+  readonly otherFiles?: OtherFiles | undefined;
   /**
    * The status of the migration. If present, the report begins with the target cluster and ends with the next
    * command to run.
@@ -77,6 +80,7 @@ export function formatReport(report: GateReport, verbose = false): string {
   // If the run is blocked, a finding says why the mounts could not be read.
   const isExplained = report.unhealthy !== undefined || (blocks(report) && !report.differences.known);
   const differences = isExplained ? [] : differenceLines(report.differences, IN_PULUMI);
+  const otherFiles = report.unhealthy === undefined ? otherFileLines(report.otherFiles, IN_PULUMI) : [];
   const passed =
     report.unhealthy === undefined
       ? ["", "Checks that passed:", ...stageLines(report), ...announcedLines(report)]
@@ -86,6 +90,7 @@ export function formatReport(report: GateReport, verbose = false): string {
     ...(seal.length === 0 ? [] : ["", "How the servers are unsealed:", ...seal]),
     ...findingLines(report, { columns: IN_PULUMI }),
     ...(differences.length === 0 ? [] : ["", ...differences]),
+    ...(otherFiles.length === 0 ? [] : ["", ...otherFiles]),
     ...passed,
     ...table,
     "",

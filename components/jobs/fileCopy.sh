@@ -8,7 +8,7 @@
 # 3. Copy all entries to backup.partial/. Copy again those that have changed meanwhile, up to three times, and
 #    sync. The folder is removed if the script fails or is terminated.
 # 4. Rename the copy to backup/. An earlier copy is replaced only if the new one has no damaged entry.
-# storageFiles.sh says which files are entries. The user's files are not copied.
+# storageFiles.sh says which files are entries. The user's files are not copied, and the result names them (otherFiles.sh).
 #
 # Marker files in $KEEP. Each is first written under a name that begins with backup.partial:
 #   backup/          The copy.
@@ -44,6 +44,8 @@ require_tools "$EXIT_MISSING_TOOL" basename cat cmp cp cut date find grep head i
 . /job/liveStorage.sh
 # shellcheck source=liveCopy.sh
 . /job/liveCopy.sh
+# shellcheck source=otherFiles.sh
+. /job/otherFiles.sh
 
 # Fixed results for a volume that cannot be written to. The tools' own error messages are discarded, because
 # they contain the names of entries.
@@ -153,4 +155,4 @@ if [ "$((zero + malformed + temp))" -eq 0 ] || [ ! -f "$KEEP/backup.manifest" ];
   flush "$KEEP"
   publish
 fi
-finish "$EXIT_OK" "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$changed,\"zeroByte\":$zero,\"malformed\":$malformed,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"freeKiB\":$free}"
+finish "$EXIT_OK" "{\"entries\":$count,\"manifest\":\"$digest\",\"moving\":$changed,\"zeroByte\":$zero,\"malformed\":$malformed,\"temp\":$temp,\"bytes\":${bytes% *},\"largest\":${bytes#* },\"freeKiB\":$free$(other_files_fact)}"

@@ -16,7 +16,8 @@ export const DAMAGED_FILES_TEXT =
 /** Returns the instructions for finding and removing the damaged files while the server runs. */
 export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
   const onServer = (...command: readonly string[]) => kubectl(["exec", `${release}-0`, "--", ...command]);
-  const skipped = [".*", "lost+found"].flatMap((name) => ["-path", `/openbao/data/${name}`, "-prune", "-o"]);
+  const ownFolders = ["audit", "auth", "core", "logical", "namespaces", "sys"].join("\\|");
+  const skipped = ["!", "-regex", `/openbao/data/\\(${ownFolders}\\)/.*`, "-o"];
   const entry = ["-type", "f", "-name", "_*"];
   const emptyOrTemp = [...entry, "(", "-name", "*.temp", "-o", "-size", "0", ")", "-print"];
   // BusyBox's find silently skips an "-exec ... +" that is inside parentheses.
@@ -24,7 +25,7 @@ export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
   return [
     "List the files to check:",
     onServer("find", "/openbao/data", ...skipped, ...emptyOrTemp, "-o", ...malformed),
-    `For a file that is in a folder named core, ends in .temp, or holds something that you cannot create again, first read ${docsPath("troubleshooting.md#files-of-the-file-storage-are-damaged")}. Move each other FILE out of the storage:`,
+    `For a file that is in a folder named core, ends in .temp, or holds something that you cannot create again, first read ${docsPath("troubleshooting.md#files-of-the-file-storage-are-damaged")}. Leave files of your own where they are, unless they lie between the entries. Move each other FILE out of the storage:`,
     onServer("sh", "-c", 'mv "$0" "$(mktemp -d /openbao/data/.damaged-XXXXXX)"', "FILE"),
     "If you still need the secret or role that the file belonged to, write it again through OpenBao's API.",
   ];

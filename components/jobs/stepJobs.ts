@@ -8,15 +8,28 @@ type Timeouts = Pick<StepInput, "podTimeoutSeconds" | "copyTimeoutSeconds">;
 /** The time that a terminated Job gets to remove its unfinished copy from the data volume. */
 const REMOVE_COPY_SECONDS = 30;
 
+/** What the Job of the backup copy needs in order to list the user's files. */
+interface ListedVolumes {
+  readonly mountsAudit?: boolean;
+  /** The files that audit devices write, each as VOLUME/PATH. */
+  readonly logs?: readonly string[];
+}
+
 /**
  * Describes the Job that makes the backup copy of the file storage. Steps run the Jobs of this file, and the
  * preflight gate submits them as dry runs beforehand, to check that the API server admits them.
  */
-export function fileCopyJob({ copyTimeoutSeconds }: Timeouts, node?: string): NodeJob {
+export function fileCopyJob(
+  { copyTimeoutSeconds }: Timeouts,
+  node?: string,
+  { mountsAudit = false, logs = [] }: ListedVolumes = {},
+): NodeJob {
   return {
     name: "openbao-raft-file-copy",
     script: "fileCopy.sh",
-    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh"],
+    sourcedScripts: ["storageFiles.sh", "migrate.sh", "liveStorage.sh", "liveCopy.sh", "otherFiles.sh"],
+    files: { logs: logs.map((log) => `${log}\n`).join("") },
+    ...(mountsAudit && { volumes: ["data", "audit"], env: { AUDIT: "/openbao/audit" } }),
     graceSeconds: REMOVE_COPY_SECONDS,
     besideServer: true,
     timeoutSeconds: copyTimeoutSeconds,

@@ -94,6 +94,8 @@ search_outside() {
   if [ -L "$1" ]; then
     return 0
   elif [ ! -d "$1" ]; then
+    # A .temp file beside the file that it was to replace is an unfinished write.
+    case $1 in *.temp) [ ! -f "${1%.temp}" ] || return 0 ;; esac
     case ${1##*/} in _*) [ ! -f "$1" ] || [ ! -s "$1" ] || printf '%s\n' "$1" ;; esac
   elif is_copied_folder "$1"; then
     printf '%s\n' "${1#./}" >&3

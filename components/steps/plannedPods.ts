@@ -53,7 +53,7 @@ export function plannedJobs(
   config: Settings & Pick<MigrationConfig, "carry" | "snapshot">,
   node: string | undefined,
 ): PlannedObject[] {
-  const { backup, cutover } = jobsOf(migrationMethod(config), config, node);
+  const { backup, cutover } = jobsOf(statefulSet, migrationMethod(config), config, node);
   return [
     ...backup.flatMap((job) => jobWithPod(statefulSet, "backup-job", job, config)),
     ...cutover.flatMap((job) => jobWithPod(statefulSet, "cutover-job", job, config)),
@@ -93,13 +93,19 @@ function jobWithPod(
 }
 
 function jobsOf(
+  statefulSet: V1StatefulSet,
   { fromFileStorage, finalSnapshot, startsEmpty }: MigrationMethod,
   config: Settings,
   node?: string,
 ) {
   if (fromFileStorage) {
+    const mountsAudit = sharedVolumes(statefulSet).includes("audit");
     return {
-      backup: [jobs.fileCopyJob(config, node), jobs.keyProofJob(config, 0, node), plannedTrial(config, node)],
+      backup: [
+        jobs.fileCopyJob(config, node, { mountsAudit }),
+        jobs.keyProofJob(config, 0, node),
+        plannedTrial(config, node),
+      ],
       cutover: [jobs.carryJob(config, { node })],
     };
   }

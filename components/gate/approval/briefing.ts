@@ -8,11 +8,13 @@ import { deliveryInfo } from "../../release/deliveryInfo";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth";
+import { otherFileLines } from "../../run/otherFiles";
 import { hasStopped } from "../derived/progress";
 import { nodesToRestart } from "../derived/seal";
 import { prose } from "../../text/prose";
 import { describeUnproven } from "../checks/server/successorChecks";
 import { differenceLines, differencesAhead } from "./raftDifferences";
+import { otherFilesAhead } from "./otherFilesAhead";
 import { briefingRow, type Briefing } from "./briefingRow";
 import { dueStages, stopsServer } from "./dueStages";
 import { rollbackBriefing } from "./rollbackBriefing";
@@ -75,7 +77,9 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
   ];
-  const differences = stops ? differenceLines(differencesAhead(state, config)) : [];
+  const differences = stops
+    ? [...differenceLines(differencesAhead(state, config)), ...otherFileLines(otherFilesAhead(state, config))]
+    : [];
   if (differences.length > 0) differences.push("");
   const lines = [
     ...differences,

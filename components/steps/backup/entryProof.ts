@@ -90,7 +90,7 @@ export class EntryProver {
     const [them, ofThem] = unopened.size === 1 ? ["it", "its name"] : ["them", "their names"];
     return new Refused(
       `the migration would lose ${amount(unopened.size, "storage entry")}, because OpenBao could not read ${them} on Raft. ` +
-        "Such an entry is damaged, or its name has an extra slash, as in a//b. File storage ignores that slash, and the copy to Raft drops it. The server keeps running, and nothing was migrated",
+        "Such an entry is damaged, is a file that somebody has copied inside the file storage, or has an extra slash in its name, as in a//b. File storage ignores that slash, and the copy to Raft drops it. The server keeps running, and nothing was migrated",
       "F119",
       [
         ...(namesFile === undefined

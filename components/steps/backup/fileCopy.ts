@@ -1,7 +1,13 @@
 // Step file-copy makes a backup copy of the file storage on the data volume.
 // Before: the file storage is on the volume of openbao-0. The server may be running.
 // After: a verified copy is on the same volume. The journal has the digest of the copy's manifest, and its
-// counts and sizes.
+// counts and sizes. It also has the top-level names of the user's own files on the server's volumes.
+import type { V1StatefulSet } from "@kubernetes/client-node";
+import { posix } from "node:path";
+import { at, textAt } from "../../cluster/fields";
+import { ownVolumes } from "../../openbao/config/volumePaths";
+import { otherFileLines, type OtherFiles } from "../../run/otherFiles";
+import { sharedVolumes } from "../auditVolumes";
 import { readServerState } from "../../server/serverState";
 import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult";
 import {
@@ -11,7 +17,14 @@ import {
   UNREADABLE_FILES,
 } from "../../jobs/fileDamage";
 import { runJob } from "../../jobs/nodeJob";
-import { verifiedByAct, Refused, type Facts, type Step, type Observation } from "../../run/step";
+import {
+  verifiedByAct,
+  Refused,
+  type Facts,
+  type Step,
+  type StepContext,
+  type Observation,
+} from "../../run/step";
 import { fileCopyJob } from "../../jobs/stepJobs";
 import { labelAheadOfValues } from "../../server/activeLabel";
 
@@ -20,7 +33,14 @@ declare module "../../cluster/stepFacts" {
     "file-copy": {
       file: "fileCopy";
       facts: OnNode &
-        Manifest & { bytes: number; largest: number; zeroByte: number; malformed: number; temp: number };
+        Manifest & {
+          bytes: number;
+          largest: number;
+          zeroByte: number;
+          malformed: number;
+          temp: number;
+          otherFiles: OtherFiles;
+        };
     };
   }
 }
@@ -48,7 +68,9 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
     await labelAheadOfValues(ctx);
     const current = await readServerState(ctx);
     const node = current.pod0?.spec?.nodeName;
-    const result = await runJob(ctx, fileCopyJob(ctx.input, node));
+    const mountsAudit = sharedVolumes(current.statefulSet).includes("audit");
+    const logs = await currentAuditLogs(ctx, current.statefulSet);
+    const result = await runJob(ctx, fileCopyJob(ctx.input, node, { mountsAudit, logs }));
     throwUnlessSucceeded(result, {
       20: [
         "the data volume contains a Raft store that this program did not create. It would stop the migration during the outage. Check what the store contains, and then move vault.db and the folder raft elsewhere",
@@ -82,8 +104,30 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
         damagedFilesRemedy(ctx.input.release),
       );
     }
+    const lines = otherFileLines(facts.otherFiles);
+    if (lines.length > 0) ctx.log(lines.join("\n"));
     return facts;
   },
 
   verify: verifiedByAct,
 };
+
+/** Returns the files that the server's audit devices write on its own volumes, each as VOLUME/PATH. */
+async function currentAuditLogs(ctx: StepContext, statefulSet: V1StatefulSet): Promise<string[]> {
+  let devices: unknown;
+  try {
+    const token = await ctx.token();
+    devices = at(
+      (await ctx.bao(`${ctx.input.release}-0`).request("GET", "/v1/sys/audit", { token })).body,
+      "data",
+    );
+  } catch {
+    // The backup does not depend on this. The logs are then listed with the other files.
+  }
+  const paths = Object.values(devices ?? {}).flatMap(
+    (device) => textAt(device, "options", "file_path") ?? [],
+  );
+  return ownVolumes(statefulSet).flatMap(({ name, at: folder }) =>
+    paths.map((path) => `${name}/${posix.relative(folder, path)}`).filter((log) => !/\/\.\.\/|\n/.test(log)),
+  );
+}

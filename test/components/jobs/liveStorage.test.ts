@@ -109,7 +109,12 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
 
   for (const prefix of ["env", "busybox"])
     needs(prefix).it(`passes once the remedy has been followed, with the tools of ${prefix}`, () => {
-      volume.write({ ...MALFORMED, "logical/m1/_empty": "", "lost+found/#12/_recovered": "" });
+      volume.write({
+        ...MALFORMED,
+        "logical/m1/_empty": "",
+        "lost+found/#12/_recovered": "",
+        "logs/_index.html": "text",
+      });
       const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
         typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
       );

@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { outsideOwnPlaces } from "../../../components/openbao/storageEntries/ownPlaces";
+import type { OtherFiles } from "../../../components/run/otherFiles";
 import {
   ASIDE,
   BACKUP,
@@ -184,6 +185,29 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       );
     });
 
+  for (const [toolset, toolsFor] of Object.entries(TOOLSETS))
+    it(`reports the first top-level names of the other files as plain text, with ${toolset}`, () => {
+      for (const name of ["core.bak", "logical.old", "saved", "old", "backups", `logical/${MOUNT}.bak`])
+        rmSync(at(name), { recursive: true });
+      const { data } = complete(BACKUP, toolsFor(BACKUP))["otherFiles"] as OtherFiles;
+      assert.deepEqual(
+        [data?.count, data?.first.map(({ kind, name }) => `${kind} ${name}`)],
+        [
+          13,
+          [
+            "copy before-upgrade/",
+            "mixed audit/",
+            "mixed logical/",
+            "mixed sys/",
+            "other -rf",
+            "other .cache/",
+            "other ?[2J?/",
+            "other dangling",
+          ],
+        ],
+      );
+    });
+
   it("has the same places in the scripts and in the proof that every entry opens", () => {
     const isOutside = outsideOwnPlaces([]);
     const keys = (paths: readonly string[]) => paths.map((path) => path.replace(/(^|\/)_([^/]*)$/, "$1$2"));
@@ -249,5 +273,45 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       complete(KEEP_WRITES);
       assert.deepEqual([readdirSync(at("logical/m1")), usersFiles()], [["_new"], before]);
     });
+  });
+});
+
+needs("Linux").describe("the list of the files that only the first server has", () => {
+  let volume: FakeVolume;
+  let audit: FakeVolume;
+  const run = () =>
+    volume.job({
+      ...BACKUP,
+      env: { AUDIT: join(audit.data, "volume") },
+      files: { logs: "audit/today/audit.log\ndata/audit/audit.log\n" },
+    });
+  beforeEach(() => {
+    [volume, audit] = [new FakeVolume(), new FakeVolume()];
+    volume.write({ "audit/audit.log": "text", "lost+found/#12": "text", "custom/_key": FILE });
+    audit.write({ "volume/today/audit.log": "text", "volume/lost+found/#12": "text" });
+  });
+
+  it("is absent if the volumes hold only entries, current audit logs and lost+found", () => {
+    const { code, result } = run();
+    assert.deepEqual([code, result["otherFiles"]], [0, undefined]);
+  });
+
+  it("has a folder with a rotated log, and an empty folder", () => {
+    audit.put("volume/today/audit.log.1", "text");
+    mkdirSync(join(volume.data, 'a "b" \\'));
+    assert.deepEqual(run().result["otherFiles"], {
+      data: { count: 1, first: [{ name: "a ?b? ?/", kind: "other" }] },
+      audit: { count: 1, first: [{ name: "today/", kind: "other" }] },
+    });
+  });
+
+  it("fits into a termination message if there are many long names", () => {
+    for (let n = 0; n < 30; n++) {
+      volume.put(`${n}${"é".repeat(120)}`, "");
+      audit.put(`volume/${n}${"é".repeat(120)}`, "");
+    }
+    const { result } = run();
+    assert.equal((result["otherFiles"] as OtherFiles).audit?.count, 30);
+    assert.ok(Buffer.byteLength(JSON.stringify(result)) < 2048);
   });
 });

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
+import type { V1Job, V1StatefulSet } from "@kubernetes/client-node";
 import { fileCopy } from "../../../../components/steps/backup/fileCopy";
-import { jobsEnd } from "../../../support/jobsEnd";
-import { StepFixture } from "../../../support/fixtures/stepContext";
+import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { fileOfJob, jobsEnd } from "../../../support/jobsEnd";
+import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 import { notDone } from "../../../support/refuses";
 
 const running = () => new StepFixture("file-copy");
@@ -33,4 +35,52 @@ describe("exit status 0 of a Job is no result (F16)", () => {
 
   it("file-copy: a Job that says nothing has copied nothing", () =>
     notDone(fileCopy, jobsEnd(running(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
+});
+
+describe("step file-copy, with files that are not storage entries", () => {
+  const copied = { entries: 5, bytes: 100, largest: 50 };
+
+  it("names them, and adds no line for a volume without any", async () => {
+    const first = [
+      { name: "old/", kind: "copy" },
+      { name: "audit/", kind: "mixed" },
+      { name: "a\u202eb", kind: "other" },
+    ];
+    const untidy = jobsEnd(running(), 0, { ...copied, otherFiles: { data: { count: 5, first } } });
+    const tidy = jobsEnd(running(), 0, copied);
+    await Promise.all([untidy.run(fileCopy), tidy.run(fileCopy)]);
+    assert.match(
+      untidy.said.join(" ").replace(/\s+/g, " "),
+      /no other server gets them: - data volume: "old\/" \(holds a copy of a file storage.*\), some files in "audit\/", "a\?b", and 2 more/,
+    );
+    assert.doesNotMatch(tidy.said.join(), /not storage entries/);
+  });
+
+  for (const [mode, mounted] of [
+    ["ReadWriteOnce", true],
+    ["ReadWriteOncePod", false],
+  ] as const)
+    it(`tells the Job the current audit logs, and ${mounted ? "mounts" : "does not mount"} an audit volume that is ${mode}`, async () => {
+      const fixture = jobsEnd(running(), 0, copied);
+      const set = structuredClone(fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!);
+      set.spec!.volumeClaimTemplates = [{ metadata: { name: "audit" }, spec: { accessModes: [mode] } }];
+      set.spec!.template.spec!.containers[0]!.volumeMounts = [{ name: "audit", mountPath: "/logs" }];
+      fixture.kube.put(STATEFUL_SET, { ...set });
+      const data = {
+        "a/": { options: { file_path: "/logs/a/audit.log" } },
+        "b/": { options: { file_path: "/tmp/b" } },
+      };
+      const bao = intercepted({ ...fixture.context }, ({ path }) =>
+        path === "/v1/sys/audit" ? { status: 200, body: { data } } : undefined,
+      );
+      await fileCopy.act({ ...fixture.context, bao });
+      const job = fixture.kube.writesTo(JOBS, "create")[0]?.body as V1Job;
+      const audit = job.spec?.template.spec?.containers[0]?.volumeMounts?.find(
+        ({ name }) => name === "audit",
+      );
+      assert.deepEqual(
+        [fileOfJob(job, "logs"), audit?.readOnly],
+        ["audit/a/audit.log\n", mounted || undefined],
+      );
+    });
 });

@@ -1,0 +1,36 @@
+// Describes the files that only the first server's volumes hold. jobs/otherFiles.sh lists them during step file-copy.
+import { prose } from "../text/prose";
+import { clean } from "../text/text";
+
+interface OtherFile {
+  /** The top-level name, with a final slash if it is a folder. */
+  readonly name: string;
+  /** "copy" holds a copy of a file storage, and "mixed" is a folder of OpenBao that also holds other files. */
+  readonly kind: "copy" | "mixed" | "other";
+}
+
+/** For each volume that has other files: the number of their top-level names, and the first few of them. */
+export type OtherFiles = Partial<
+  Record<"data" | "audit", { readonly count: number; readonly first: readonly OtherFile[] }>
+>;
+
+/** Returns a few lines about the other files, or none if there are no such files. */
+export function otherFileLines(files: OtherFiles | undefined, columns?: number): string[] {
+  const items = Object.entries(files ?? {}).flatMap(([volume, { count, first }]) => {
+    const more = count > first.length ? [`and ${count - first.length} more`] : [];
+    const text = `${clean(volume)} volume: ${[...first.map(describe), ...more].join(", ")}`;
+    return prose(text, "    ", columns).map((line, index) =>
+      index === 0 ? `  - ${line.trimStart()}` : line,
+    );
+  });
+  const title =
+    "The first server's volumes have files that are not storage entries. They stay where they are. " +
+    "This program neither migrates them nor backs them up, and no other server gets them:";
+  return items.length === 0 ? [] : [...prose(title, "", columns), ...items];
+}
+
+function describe({ name, kind }: OtherFile): string {
+  const quoted = `"${clean(name)}"`;
+  if (kind === "copy") return `${quoted} (holds a copy of a file storage, or of a part of one)`;
+  return kind === "mixed" ? `some files in ${quoted}` : quoted;
+}
