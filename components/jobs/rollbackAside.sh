@@ -30,11 +30,11 @@ EXIT_SOURCE_ON_RAFT=28
 EXIT_MISSING_TOOL=29
 
 require_tools "$EXIT_MISSING_TOOL" awk basename cat cmp cp cut df find grep head id ln mkdir mv rm rmdir sed sha256sum sort stat sync tail tr wc xargs
-# shellcheck source=migrate.sh
-. /job/migrate.sh
 
 ASIDE=$KEEP/rolled-back/$(cat /job/aside)
 ROLE=$(cat /job/role)
+# shellcheck source=migrate.sh
+[ "$ROLE" != first ] || . /job/migrate.sh
 
 # Writes the manifest of the file storage in folder $1 to file $2, with the same entries and format as in
 # carry.sh.

@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readJobScripts } from "../../../components/jobs/jobFiles";
 import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
 import { needs } from "../../support/needs";
+import { tempFolder } from "../../support/tempFolder";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 const NO_BAO = "exit 1";
@@ -184,6 +186,14 @@ needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
     script.succeeds(NO_BAO);
     assert.deepEqual(readdirSync(script.data), [".openbao-raft-migration"]);
     assert.equal(script.read(`${ASIDE}/raft/raft.db`), "old log");
+  });
+
+  it("needs only the scripts that every Job has", () => {
+    const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "follower" });
+    script.scripts = tempFolder("scripts");
+    for (const [name, text] of Object.entries(readJobScripts({ script: "rollbackAside.sh" })))
+      writeFileSync(join(script.scripts, name), text);
+    script.succeeds(NO_BAO);
   });
 });
 
