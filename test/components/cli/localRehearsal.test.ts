@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { rehearsalCluster, rehearseLike } from "../../../components/cli/localRehearsal";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
-import { Interrupted } from "../../../components/cli/terminal";
+import { INTERRUPTED, Interrupted } from "../../../components/cli/terminal";
 
 describe("the kind of cluster that is chosen for a rehearsal on this machine", () => {
   keepEnvironment("PATH");
@@ -41,5 +41,5 @@ describe("the rehearsal that the stage command starts", () => {
   });
 
   it("also interrupts the stage command if the user interrupts the rehearsal", () =>
-    assert.rejects(rehearseWith("process.exit(130)"), Interrupted));
+    assert.rejects(rehearseWith(`process.exit(${INTERRUPTED})`), Interrupted));
 });

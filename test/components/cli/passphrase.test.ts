@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { passphraseFor } from "../../../components/cli/passphrase";
 import { passphrasePath } from "../../../components/config/savedPassphrase";
 import type { StageArguments } from "../../../components/cli/stage/stageArguments";
-import { runStage } from "../../../components/cli/stage/stageRun";
+import { STAGE_EXIT, runStage } from "../../../components/cli/stage/stageRun";
 import { FakePulumi } from "../../support/fakes/fakePulumi";
 import { keepEnvironment } from "../../support/keptEnvironment";
 
@@ -24,7 +24,7 @@ describe("the passphrase of npm run stage", () => {
 
   it("is asked for once and passed to Pulumi's preview and update, but is not exported in this process", async () => {
     const stack = "organization/openbao-migration/prod";
-    assert.equal(await runStage({ ...WANTED, stack }, fixture), 0);
+    assert.equal(await runStage({ ...WANTED, stack }, fixture), STAGE_EXIT.done);
     assert.equal(fixture.asked, 1);
     assert.deepEqual(fixture.passphrases, ["correct horse", "correct horse"]);
     assert.equal(process.env["PULUMI_CONFIG_PASSPHRASE"], undefined);
@@ -32,18 +32,18 @@ describe("the passphrase of npm run stage", () => {
 
   it("may be empty", async () => {
     fixture.typed = "";
-    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
     assert.deepEqual(fixture.passphrases, ["", ""]);
   });
 
   it("is not asked for if it is exported, or if the stack has no passphrase", async () => {
     for (const name of ["PULUMI_CONFIG_PASSPHRASE", "PULUMI_CONFIG_PASSPHRASE_FILE"]) {
       process.env[name] = "x";
-      assert.equal(await runStage(WANTED, fixture), 0);
+      assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
       delete process.env[name];
     }
     writeFileSync(join(fixture.folder, "Pulumi.prod.yaml"), "config:\n  a:encryptionsalt: c\n");
-    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
     assert.equal(fixture.asked, 0);
   });
 

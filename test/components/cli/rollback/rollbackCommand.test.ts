@@ -5,6 +5,7 @@ import {
   runRollback,
 } from "../../../../components/cli/rollback/rollbackCommand";
 import type { MigrationConfig } from "../../../../components/config/configSchema";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
 import { FakePulumi } from "../../../support/fakes/fakePulumi";
 
 const wanted = (...words: string[]) => parseRollbackArguments(["prod", ...words]);
@@ -20,14 +21,14 @@ async function run(answer: string | undefined, ...words: string[]) {
 describe("npm run rollback", () => {
   it("uses the mode keep-writes by default, and the mode one-node with --one-node", async () => {
     assert.deepEqual(await run("yes"), [
-      0,
+      STAGE_EXIT.done,
       "draft rollback=keep-writes",
       "preview",
       "set rollback=keep-writes",
       "up",
     ]);
     assert.deepEqual(await run("yes", "--one-node"), [
-      0,
+      STAGE_EXIT.done,
       "draft rollback=one-node",
       "preview",
       "set rollback=one-node",
@@ -38,7 +39,7 @@ describe("npm run rollback", () => {
   it('leaves the stack\'s config unchanged unless the user types "yes"', async () => {
     for (const answer of ["y", undefined])
       assert.deepEqual(await run(answer, "--discard-writes"), [
-        10,
+        STAGE_EXIT.refused,
         "draft rollback=true",
         "preview",
         "count",
@@ -47,7 +48,7 @@ describe("npm run rollback", () => {
 
   it("counts the writes before it asks, and counts them again and saves a snapshot before it discards them", async () => {
     const calls = ["draft rollback=true", "preview", "count", "count", "save", "set rollback=true", "up"];
-    assert.deepEqual(await run("yes", "--discard-writes"), [0, ...calls]);
+    assert.deepEqual(await run("yes", "--discard-writes"), [STAGE_EXIT.done, ...calls]);
   });
 
   it("refuses two modes at once, an unknown flag and a second stack", () => {

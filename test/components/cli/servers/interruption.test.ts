@@ -1,11 +1,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
+import { EXIT } from "../../../../components/steps/runStep";
+import { INTERRUPTED } from "../../../../components/cli/terminal";
 
 describe("a command that is interrupted", () => {
   for (const [cause, event, trigger, code] of [
     ["a hang-up", "SIGHUP", "process.kill(process.pid, event)", 129],
-    ["Ctrl-C", "SIGINT", "process.kill(process.pid, event)", 130],
+    ["Ctrl-C", "SIGINT", "process.kill(process.pid, event)", INTERRUPTED],
     [
       "a failed write to standard error",
       "uncaughtException",

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { repair } from "../../../../components/cli/servers/repairCommand";
 import { own } from "../../../../components/config/commands";
 import { diagnose } from "../../../../components/gate/diagnosis/diagnosis";
+import { EXIT } from "../../../../components/steps/runStep";
 import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { refuses } from "../../../support/refuses";
 import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
@@ -104,7 +105,7 @@ describe("the command repair", () => {
 
   it("only unseals the servers if an interrupted run has already applied the Raft values", async () => {
     const cluster = withValuesApplied();
-    assert.equal(await repair(cluster.command()), 0);
+    assert.equal(await repair(cluster.command()), EXIT.done);
     assert.deepEqual(cluster.events, ["key 1", "key 2"]);
   });
 

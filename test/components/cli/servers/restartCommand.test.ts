@@ -5,6 +5,7 @@ import { OperatedCluster, podPath } from "./operatedCluster";
 import { withTransitMount } from "../../gate/checks/planted/clientHazards";
 import { refuses } from "../../../support/refuses";
 import { LeaseHeld } from "../../../../components/cluster/lease";
+import { EXIT } from "../../../../components/steps/runStep";
 
 const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
 const IN_TURN = ["delete 1", "key 1", "delete 2", "key 2", "step-down 0", "delete 0", "key 0"];
@@ -25,7 +26,7 @@ const upgraded = (): OperatedCluster => new OperatedCluster().apply("2.10.0");
 describe("the command restart", () => {
   it("saves a snapshot for an upgrade, and then replaces the standbys first and the leader last", async () => {
     const cluster = upgraded();
-    assert.equal(await run(cluster), 0);
+    assert.equal(await run(cluster), EXIT.done);
     assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
   });
 
@@ -60,7 +61,7 @@ describe("the command restart", () => {
   ] as const)
     it(`${warns ? "warns" : "does not warn"} of stale standby reads before it asks, with ${replicas} node(s) on OpenBao ${tag}${more && ` and ${more}`}`, async () => {
       const cluster = new OperatedCluster(replicas).apply(tag, { more });
-      assert.equal(await run(cluster, { ask: () => Promise.resolve("no") }), 1);
+      assert.equal(await run(cluster, { ask: () => Promise.resolve("no") }), EXIT.unexpected);
       assert.equal(/OLD\s+DATA[^]*disable_standby_reads = true/.test(cluster.said.join("\n")), warns);
     });
 
@@ -115,7 +116,7 @@ describe("the command restart", () => {
   it("only restores a Service that was limited to the leader, and restarts nothing, if no pod is outdated", async () => {
     const cluster = new OperatedCluster();
     const isNarrowed = narrow(cluster);
-    assert.equal(await run(cluster, { ask: () => assert.fail() }), 0);
+    assert.equal(await run(cluster, { ask: () => assert.fail() }), EXIT.done);
     assert.equal(isNarrowed(), false);
     assert.deepEqual(cluster.events, []);
   });
@@ -123,7 +124,7 @@ describe("the command restart", () => {
   for (const answer of [undefined, "", "y"])
     it(`does nothing if the user's answer is ${JSON.stringify(answer)} instead of "yes"`, async () => {
       const cluster = upgraded();
-      assert.equal(await run(cluster, { ask: () => Promise.resolve(answer) }), 1);
+      assert.equal(await run(cluster, { ask: () => Promise.resolve(answer) }), EXIT.unexpected);
       assert.deepEqual(cluster.events, []);
     });
 
@@ -151,7 +152,7 @@ describe("the command restart", () => {
       cluster.overrides = { lease: { holder: "me", value: 1, assertHeld } };
       await assert.rejects(run(cluster), /ended/);
       cluster.overrides = {};
-      assert.equal(await run(cluster), 0);
+      assert.equal(await run(cluster), EXIT.done);
       assert.deepEqual(cluster.events, [SNAPSHOT, ...IN_TURN]);
     });
 

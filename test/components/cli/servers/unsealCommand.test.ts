@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { unseal } from "../../../../components/cli/servers/unsealCommand";
 import { NoKey } from "../../../../components/openbao/keys/keySecret";
+import { EXIT } from "../../../../components/steps/runStep";
 import { JOURNAL } from "../../../support/fixtures/gateFixture";
 import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
 import { prints } from "../../../support/printed";
@@ -15,7 +16,7 @@ function restarted(ordinals = [0, 1, 2], replicas = 3): OperatedCluster {
 }
 
 async function sendsKeysTo(cluster: OperatedCluster, ordinals: number[]): Promise<void> {
-  assert.equal(await unseal(cluster.command()), 0);
+  assert.equal(await unseal(cluster.command()), EXIT.done);
   assert.deepEqual(
     cluster.events,
     ordinals.map((n) => `key ${n}`),
@@ -24,7 +25,7 @@ async function sendsKeysTo(cluster: OperatedCluster, ordinals: number[]): Promis
 
 describe("the command unseal", () => {
   it("takes no Lease if nothing is sealed", async () => {
-    assert.equal(await unseal({ ...restarted([]).command(), withLease: () => assert.fail() }), 0);
+    assert.equal(await unseal({ ...restarted([]).command(), withLease: () => assert.fail() }), EXIT.done);
   });
 
   it("unseals pods that appear one after another", async () => {

@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
 import { WATCHER_FILE } from "../../../../components/run/unwatched";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
 import { tempFolder } from "../../../support/tempFolder";
 
 /**
@@ -43,7 +44,7 @@ describe("the Pulumi process that the stage command starts", () => {
       const args = [join(PROJECT_ROOT, "package/cli.cjs"), "stage", "prod", "backup", "--yes", "--verbose"];
       const child = spawn(process.execPath, args, { cwd, env, detached: true });
       child.stdout.once("data", () => disturb(child));
-      assert.deepEqual(await once(child, "exit"), [1, null]);
+      assert.deepEqual(await once(child, "exit"), [STAGE_EXIT.failed, null]);
       assert.equal(readFileSync(join(cwd, "ended"), "utf8").trim(), ended);
     });
 });

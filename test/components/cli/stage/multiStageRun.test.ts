@@ -6,6 +6,7 @@ import type { Screen } from "../../../../components/gate/approval/boundPlan";
 import { FINAL_STAGE_VARIABLE } from "../../../../components/gate/approval/finalStage";
 import { FakePulumi, positionAt } from "../../../support/fakes/fakePulumi";
 import type { Decision } from "../../../../components/gate/approval/decisions";
+import { STAGE_EXIT } from "../../../../components/cli/stage/stageRun";
 
 const VERIFY: StageArguments = { stack: "prod", stage: "verify", yes: false, json: false, verbose: false };
 const ALL = ["network", "backup", "cutover", "replicas", "verify"];
@@ -72,7 +73,7 @@ describe("a multi-stage run", () => {
   const CONTINUE = /The same command continues with it[^]*\n {2}npm run stage -- prod verify$/;
 
   it("runs each stage with one preview and one update, asks twice, and ends with one status", async () => {
-    assert.equal(await runMultiStage(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual(io.shortCalls(), [
       ...["preview", "up"],
       ...ALL.slice(1).flatMap((stage) => [`draft stage=${stage}`, "preview", `set stage=${stage}`, "up"]),
@@ -102,7 +103,7 @@ describe("a multi-stage run", () => {
   it("changes nothing if the user answers no to the first question", async () => {
     io.position = positionAt("network", 1);
     io.answers = ["no"];
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual(io.shortCalls(), ["draft stage=backup", "preview"]);
     assert.equal(io.said.at(-1), "Nothing was done.");
   });
@@ -110,7 +111,7 @@ describe("a multi-stage run", () => {
   for (const answer of ["no", undefined])
     it(`leaves the config at stage backup if the answer before the outage is ${answer}`, async () => {
       io.answers = ["yes", answer];
-      assert.equal(await runMultiStage(VERIFY, io), 10);
+      assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
       assert.deepEqual(io.shortCalls().slice(-4), [
         "set stage=backup",
         "up",
@@ -124,27 +125,27 @@ describe("a multi-stage run", () => {
 
   it("continues after the stages that have passed, with one question if the cutover is next", async () => {
     io.position = positionAt("backup", 2);
-    assert.equal(await runMultiStage(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual([io.updated, io.questions], [ALL.slice(2), ["cutover? Type yes: "]]);
   });
 
   it("stops at a stage that fails, and says that the same command continues", async () => {
     io.fails = "backup";
-    assert.equal(await runMultiStage(VERIFY, io), 1);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.failed);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 2), ["errors", "status"]]);
     assert.match(io.text(), CONTINUE);
   });
 
   it("stops, and shows all findings, if the gate blocks the preview of a later stage", async () => {
     io.screens = { replicas: { question: undefined } };
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual([io.updated, io.ends], [ALL.slice(0, 3), ["status"]]);
     assert.match(io.text(), /findings of replicas\n\nStage replicas has not passed/);
   });
 
   it("starts no further stage after Ctrl-C, even if Pulumi has finished its update", async () => {
     io.isInterrupted = () => io.updated.length > 0;
-    assert.equal(await runMultiStage(VERIFY, io), 1);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.failed);
     assert.deepEqual(io.shortCalls(), ["preview", "up"]);
     assert.match(io.text(), CONTINUE);
   });
@@ -164,26 +165,26 @@ describe("a multi-stage run", () => {
   it("asks again if the config or the Kubernetes context has changed since the approval", async () => {
     io.screens = { backup: { subject: "another" } };
     io.answers = ["yes", "no"];
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual(io.updated, ["network"]);
     assert.match(io.text(), /findings of backup\n\nThe config or the Kubernetes context has changed/);
   });
 
   it("asks once for stage land, then sets that stage in the config, and writes the report", async () => {
     io.position = positionAt("verify", 5);
-    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 0);
+    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), STAGE_EXIT.done);
     assert.deepEqual(io.shortCalls(), ["draft stage=land", "preview", "set stage=land", "up"]);
     assert.deepEqual([io.questions, io.ends], [["land? Type yes: "], ["report", "status"]]);
   });
 
   it("refuses stage land without starting Pulumi if the earlier stages have not passed", async () => {
-    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), 10);
+    assert.equal(await runMultiStage({ ...VERIFY, stage: "land" }, io), STAGE_EXIT.refused);
     assert.deepEqual(io.calls, []);
   });
 
   it("starts again from the first stage after a finished rollback", async () => {
     io.position = { ...positionAt("verify", 0), isRolledBack: true };
-    assert.equal(await runMultiStage(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual(io.updated, ALL);
     assert.deepEqual(io.shortCalls().slice(2, 6), [
       "preview",
@@ -195,7 +196,7 @@ describe("a multi-stage run", () => {
 
   it("rolls a failed cutover back with --undo-on-failure, and runs no later stage", async () => {
     Object.assign(io, { fails: "cutover", down: true });
-    assert.equal(await runMultiStage({ ...VERIFY, undoOnFailure: true }, io), 1);
+    assert.equal(await runMultiStage({ ...VERIFY, undoOnFailure: true }, io), STAGE_EXIT.failed);
     assert.deepEqual(io.shortCalls().slice(-4), [
       "set stage=cutover",
       "up",
@@ -207,10 +208,10 @@ describe("a multi-stage run", () => {
 
   it("never changes the config with --yes, with --json or without a terminal", async () => {
     io.stageInFile = "network";
-    assert.equal(await runMultiStage({ ...VERIFY, yes: true }, io), 10);
-    assert.equal(await runMultiStage({ ...VERIFY, json: true }, io), 10);
+    assert.equal(await runMultiStage({ ...VERIFY, yes: true }, io), STAGE_EXIT.refused);
+    assert.equal(await runMultiStage({ ...VERIFY, json: true }, io), STAGE_EXIT.refused);
     io.hasTerminal = false;
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual([io.shortCalls(), io.goals], [["preview"], [undefined]]);
   });
 });
@@ -222,7 +223,7 @@ describe("a multi-stage run with findings that the user can resolve by a decisio
   afterEach(() => assert.deepEqual(io.left(), []));
 
   it("asks for the decisions instead of refusing, and then previews again and asks the usual question", async () => {
-    assert.equal(await runMultiStage(VERIFY, io), 0);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual(io.questions.slice(0, 4), [
       ...DECISIONS.map((id) => `${id}? [y/n] `),
       "network? Type yes: ",
@@ -233,41 +234,53 @@ describe("a multi-stage run with findings that the user can resolve by a decisio
 
   it("asks for each decision once, and still shows the refusal if the user declines one", async () => {
     io.answers = ["n", "Y", undefined];
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual([io.decided, io.questions.length, io.updated], [["retain-volume"], 3, []]);
     assert.match(io.text(), /the refusal\nOnly your answers above have taken effect/);
   });
 
   it("takes neither Enter nor an unrelated word as a yes", async () => {
     Object.assign(io, { open: ["one-node"], answers: ["", "yellow", ""] });
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.deepEqual([io.decided, io.shortCalls()], [[], ["preview"]]);
   });
 
   const [OFFER, WAIVER, START] = ["Rehearse now? [y/n] ", "no-rehearsal? [y/n] ", "network? Type yes: "];
   for (const [title, answers, result, questions, code] of [
-    ["continues without a waiver after a rehearsal that has passed", ["y"], "counts", [OFFER, START], 0],
+    [
+      "continues without a waiver after a rehearsal that has passed",
+      ["y"],
+      "counts",
+      [OFFER, START],
+      STAGE_EXIT.done,
+    ],
     [
       "offers the waiver if the user declines the rehearsal",
       ["n", "y"],
       undefined,
       [OFFER, WAIVER, START],
-      0,
+      STAGE_EXIT.done,
     ],
-    ["offers the waiver after a failed rehearsal", ["y", "y"], "fails", [OFFER, WAIVER, START], 0],
+    [
+      "offers the waiver after a failed rehearsal",
+      ["y", "y"],
+      "fails",
+      [OFFER, WAIVER, START],
+      STAGE_EXIT.done,
+    ],
     [
       "offers the waiver, and no second rehearsal, if the gate rejects the rehearsal's evidence",
       ["y", "y"],
       "differs",
       [OFFER, WAIVER, START],
-      0,
+      STAGE_EXIT.done,
     ],
     [
       "changes nothing if the user declines both the rehearsal and the waiver",
       ["n", "n"],
       undefined,
       [OFFER, WAIVER],
-      10,
+      STAGE_EXIT.refused,
     ],
   ] as const)
     it(title, async () => {
@@ -301,16 +314,16 @@ describe("a multi-stage run with findings that the user can resolve by a decisio
 
   it("shows the error and the refusal if the cluster rejects a decision's change", async () => {
     io.applyDecision = () => Promise.reject(new Error("forbidden"));
-    assert.equal(await runMultiStage(VERIFY, io), 10);
+    assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
     assert.match(io.text(), /That change failed: forbidden\nthe refusal$/);
   });
 
   it("asks for no decision with --yes, with --json or without a terminal", async () => {
     const network = { ...VERIFY, stage: "network" } as const;
-    assert.equal(await runMultiStage({ ...network, yes: true }, io), 10);
-    assert.equal(await runMultiStage({ ...network, json: true }, io), 10);
+    assert.equal(await runMultiStage({ ...network, yes: true }, io), STAGE_EXIT.refused);
+    assert.equal(await runMultiStage({ ...network, json: true }, io), STAGE_EXIT.refused);
     io.hasTerminal = false;
-    assert.equal(await runMultiStage(network, io), 10);
+    assert.equal(await runMultiStage(network, io), STAGE_EXIT.refused);
     assert.deepEqual([io.questions, io.decided], [[], []]);
   });
 });

@@ -5,7 +5,7 @@ import { PassThrough } from "node:stream";
 import { text } from "node:stream/consumers";
 import { askUser, discardTypedAhead, Interrupted } from "../../../../components/cli/terminal";
 import { parseStageArguments, type StageArguments } from "../../../../components/cli/stage/stageArguments";
-import { PLANS, runStage } from "../../../../components/cli/stage/stageRun";
+import { STAGE_EXIT, PLANS, runStage } from "../../../../components/cli/stage/stageRun";
 import { FakePulumi } from "../../../support/fakes/fakePulumi";
 
 const WANTED: StageArguments = { stack: "prod", stage: "backup", yes: false, json: false, verbose: false };
@@ -31,14 +31,14 @@ describe("npm run stage", () => {
     });
 
     it("ends the outage without Pulumi, and then continues the stage with Pulumi", async () => {
-      assert.equal(await runStage(WANTED, fixture), 0);
+      assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
       assert.deepEqual([ends, verbs()], [1, ["preview", "preview", "up"]]);
       assert.match(fixture.questions[0]!, /without Pulumi/);
     });
 
     it("does nothing unless the user confirms, and points to the troubleshooting section on Pulumi", async () => {
       fixture.answer = "no";
-      assert.equal(await runStage(WANTED, fixture), 1);
+      assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.failed);
       assert.deepEqual([ends, verbs()], [0, ["preview"]]);
       assert.match(fixture.said.join(" "), /troubleshooting.md#pulumi-does-not-run/);
     });
@@ -46,7 +46,7 @@ describe("npm run stage", () => {
 
   it("starts the migration again after a rollback, and changes the config only after the user has confirmed", async () => {
     Object.assign(fixture.withStackFile(), { takenBack: true, stageInFile: "verify" });
-    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
     const settings = ["stage=backup", "rollback=false"];
     assert.deepEqual(fixture.shortCalls(), [
       ...settings.map((one) => `draft ${one}`),
@@ -77,27 +77,36 @@ describe("npm run stage", () => {
   for (const down of ["unreadable", "copying"])
     it(`says that --undo-on-failure has not rolled back if the cluster's state after the failure is "${down}"`, async () => {
       Object.assign(fixture, { upCode: 1, down, configStage: "cutover" });
-      assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
+      assert.equal(
+        await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture),
+        STAGE_EXIT.failed,
+      );
       assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
       assert.match(fixture.said.at(-1)!, /has NOT rolled back[^]*npm run status -- prod$/);
     });
 
   it("only shows the errors, and does not roll back, if the update failed because the stack is locked", async () => {
     Object.assign(fixture, { upCode: 1, down: true, configStage: "cutover", isLocked: () => true });
-    assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
+    assert.equal(
+      await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture),
+      STAGE_EXIT.failed,
+    );
     assert.deepEqual([...fixture.shortCalls(), ...fixture.ends], ["preview", "up", "errors"]);
   });
 
   it("warns that --undo-on-failure has no effect with delivery external, runs the cutover, and starts no rollback", async () => {
     Object.assign(fixture, { upCode: 1, down: true, configStage: "cutover", canUndoAlone: () => false });
-    assert.equal(await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture), 1);
+    assert.equal(
+      await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture),
+      STAGE_EXIT.failed,
+    );
     assert.deepEqual(fixture.shortCalls(), ["preview", "up"]);
     assert.match(fixture.said[0]!, /^Warning: --undo-on-failure has no effect with delivery external/);
     assert.doesNotMatch(fixture.said.join("\n"), /a rollback starts at once/);
   });
 
   it("saves the preview's plan, asks, and then runs the update with that plan", async () => {
-    assert.equal(await runStage(WANTED, fixture), 0);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.done);
     const [preview, up] = fixture.calls;
     assert.deepEqual(preview!.slice(0, 3), ["preview", "--stack", "prod"]);
     assert.equal(up!.at(-1), preview!.at(-1));
@@ -108,26 +117,26 @@ describe("npm run stage", () => {
   it('does nothing unless the answer is exactly "yes", or if there is no terminal', async () => {
     for (const answer of ["no", "", "y", "YES", undefined]) {
       fixture.answer = answer;
-      assert.equal(await runStage(WANTED, fixture), 10);
+      assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.refused);
     }
     assert.equal(fixture.said.at(-1), "Nothing was done.");
     fixture.hasTerminal = false;
-    assert.equal(await runStage(WANTED, fixture), 10);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.refused);
     assert.ok(!verbs().includes("up"));
     assert.match(fixture.said.at(-1)!, /^Nothing was done, because nobody answered/);
   });
 
   it("does not ask for confirmation with --yes", async () => {
     fixture.answer = undefined;
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 0);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.done);
     assert.deepEqual(verbs(), ["preview", "up"]);
   });
 
   it("runs no update if the gate blocks, or if the preview failed before the gate ran", async () => {
     fixture.previewCode = 255;
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.refused);
     fixture.gateRan = false;
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 1);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.failed);
     assert.deepEqual(verbs(), ["preview", "preview"]);
   });
 
@@ -137,13 +146,13 @@ describe("npm run stage", () => {
     mkdirSync(join(fixture.folder, PLANS));
     writeFileSync(join(fixture.folder, PLANS, "prod-backup.world.json"), JSON.stringify(stale));
     fixture.gateRan = false;
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 1);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.failed);
     assert.ok(!verbs().includes("up"));
   });
 
   it("refuses the requested stage if the previewed config names another stage (F64)", async () => {
     fixture.configStage = "cutover";
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.refused);
     assert.deepEqual(verbs(), ["preview"]);
     assert.match(
       fixture.said[0]!,
@@ -171,14 +180,14 @@ describe("npm run stage", () => {
   it("prints nothing after the findings if the gate blocks", async () => {
     fixture.previewCode = 255;
     fixture.screen = { findings: ["a problem"], briefing: [] };
-    assert.equal(await runStage(WANTED, fixture), 10);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.refused);
     assert.deepEqual([fixture.said, fixture.ends], [["a problem"], []]);
   });
 
   it("refuses, without starting Pulumi, a stage that the stack's file does not name", async () => {
     fixture.stageInFile = "network";
-    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), 10);
-    assert.equal(await runStage(WANTED, fixture), 10);
+    assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.refused);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.refused);
     assert.deepEqual(verbs(), []);
   });
 
@@ -191,14 +200,14 @@ describe("npm run stage", () => {
 
   it("shows the errors and the status, and exits with 1, if the update fails", async () => {
     fixture.upCode = 255;
-    assert.equal(await runStage(WANTED, fixture), 1);
+    assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.failed);
     assert.deepEqual(fixture.ends, ["errors", "status"]);
   });
 
   it("prints only the gate's report with --json, whether the gate blocks or not, and runs no update", async () => {
-    assert.equal(await runStage({ ...WANTED, json: true }, fixture), 0);
+    assert.equal(await runStage({ ...WANTED, json: true }, fixture), STAGE_EXIT.done);
     fixture.previewCode = 255;
-    assert.equal(await runStage({ ...WANTED, json: true }, fixture), 10);
+    assert.equal(await runStage({ ...WANTED, json: true }, fixture), STAGE_EXIT.refused);
     assert.deepEqual(fixture.printed, ['{"a":1}', '{"a":1}']);
     assert.deepEqual(verbs(), ["preview", "preview"]);
   });
