@@ -7,7 +7,10 @@ import { raftLayer } from "../../../components/release/values/raftLayer";
 
 const values = raftLayer('storage "raft" {\n  path = "/openbao/data"\n}\n', "argocd");
 const override = (more: Partial<ValuesOverride> = {}): ValuesOverride => ({
-  ...{ values, valuePaths: [[]], application: "openbao", sourcePath: ["spec", "source"] },
+  values,
+  valuePaths: [[]],
+  application: "openbao",
+  sourcePath: ["spec", "source"],
   ...more,
 });
 const manifest = (helm: string, name = "openbao") =>

@@ -28,7 +28,9 @@ describe("an API server whose certificate is from an intermediate CA", () => {
     await listen(server);
     const config = configOf(server);
     const clusters = config.clusters.map((one) => ({
-      ...{ ...one, server: one.server.replace("http:", "https:"), skipTLSVerify: false },
+      ...one,
+      server: one.server.replace("http:", "https:"),
+      skipTLSVerify: false,
       caData: Buffer.from(issuing.ca).toString("base64"),
     }));
     const kube = kubeClient(Object.assign(config, { clusters }));

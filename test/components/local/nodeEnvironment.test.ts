@@ -16,8 +16,10 @@ describe("the guard against unsafe settings in Node's environment", () => {
     spawnSync(
       process.execPath,
       [
-        ...["--require", "./test/support/loadTypeScript.cjs"],
-        ...["-e", 'require("./components/local/nodeEnvironment").guardEnvironment();' + then],
+        "--require",
+        "./test/support/loadTypeScript.cjs",
+        "-e",
+        'require("./components/local/nodeEnvironment").guardEnvironment();' + then,
       ],
       { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
     );
@@ -62,7 +64,9 @@ describe("the guard against unsafe settings in Node's environment", () => {
     try {
       const config = configOf(server);
       const clusters = config.clusters.map((one) => ({
-        ...{ ...one, server: one.server.replace("http:", "https:"), skipTLSVerify: false },
+        ...one,
+        server: one.server.replace("http:", "https:"),
+        skipTLSVerify: false,
       }));
       const file = join(folder, "config");
       writeFileSync(file, Object.assign(config, { clusters }).exportConfig());

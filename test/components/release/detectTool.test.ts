@@ -107,8 +107,11 @@ describe("delivery external", () => {
 
   it("lets the rehearsal detect a step that has asked for values and still waits for them", () => {
     const entry = (kind: "act" | "done", observed = {}) => ({
-      ...{ time: "", holder: "", step: "ask-raft-values" },
-      ...{ beat: kind, observed },
+      time: "",
+      holder: "",
+      step: "ask-raft-values",
+      beat: kind,
+      observed,
     });
     const asked = entry("act", { asked: "set" });
     assert.equal(stepWaitingForValues([entry("act")]), undefined);

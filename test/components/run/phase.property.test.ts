@@ -11,13 +11,11 @@ const FAULTS = ["sealed", "silent", "crashing", "empty", "no pods", "no token"] 
 function gateWith(scenario: Scenario, fault?: (typeof FAULTS)[number]) {
   const { fixture, config } = worldOf({
     ...scenario,
-    ...{
-      delivery: "flux",
-      pending: undefined,
-      unreadable: undefined,
-      configFault: undefined,
-      hazard: undefined,
-    },
+    delivery: "flux",
+    pending: undefined,
+    unreadable: undefined,
+    configFault: undefined,
+    hazard: undefined,
     server: fault === "no pods" || fault === "no token" ? undefined : fault,
   });
   if (fault === "no pods") for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);

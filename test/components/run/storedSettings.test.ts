@@ -30,8 +30,13 @@ describe("the settings that are stored in the cluster for other operators", () =
   it("have no local path and no seal block", async () => {
     const kube = new FakeKube();
     const stored = await store(kube, {
-      ...{ context: "private", keyFile: "private", tokenFile: "private", valuesFile: "private" },
-      ...{ backup: { file: "private" }, snapshot: { file: "private" }, inventory: { namesFile: "private" } },
+      context: "private",
+      keyFile: "private",
+      tokenFile: "private",
+      valuesFile: "private",
+      backup: { file: "private" },
+      snapshot: { file: "private" },
+      inventory: { namesFile: "private" },
       git: { checkout: "private", values: "values.yaml" },
       harden: { seal: { stanza: "private" } },
     });

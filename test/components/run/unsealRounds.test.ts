@@ -31,8 +31,12 @@ describe("the planned rounds in which key holders unseal a server", () => {
 
   it("include a restart of each node if the method has no trial migration, and are still six", () => {
     assert.deepEqual(ids({ method: MIGRATION_METHODS.none, hasSnapshotDrill: true }), [
-      ...["follower-1.1", "follower-2.2"],
-      ...["restart-nodes.0", "restart-nodes.1", "restart-nodes.2", "snapshot-drill.1"],
+      "follower-1.1",
+      "follower-2.2",
+      "restart-nodes.0",
+      "restart-nodes.1",
+      "restart-nodes.2",
+      "snapshot-drill.1",
     ]);
   });
 

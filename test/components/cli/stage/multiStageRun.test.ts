@@ -39,8 +39,12 @@ class MultiStagePulumi extends FakePulumi {
         ...(id === "no-rehearsal" && { whyRehearse: "no evidence" }),
       }));
     this.screen = {
-      ...{ findings: [`findings of ${stage}`], changes: ["the changes"], briefing: [`briefing of ${stage}`] },
-      ...{ question: `${stage}?`, stopsServer: stage === "cutover", subject: "same" },
+      findings: [`findings of ${stage}`],
+      changes: ["the changes"],
+      briefing: [`briefing of ${stage}`],
+      question: `${stage}?`,
+      stopsServer: stage === "cutover",
+      subject: "same",
       ...this.screens[stage],
       ...(decisions.length > 0 && { decisions, findings: ["the refusal"], question: undefined }),
     };
@@ -75,7 +79,8 @@ describe("a multi-stage run", () => {
   it("runs each stage with one preview and one update, asks twice, and ends with one status", async () => {
     assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual(io.shortCalls(), [
-      ...["preview", "up"],
+      "preview",
+      "up",
       ...ALL.slice(1).flatMap((stage) => [`draft stage=${stage}`, "preview", `set stage=${stage}`, "up"]),
     ]);
     assert.deepEqual(io.updated, ALL);
@@ -83,9 +88,15 @@ describe("a multi-stage run", () => {
     assert.deepEqual(io.questions, ["network? Type yes: ", "cutover? Type yes: "]);
     assert.deepEqual(io.ends, ["status"]);
     assert.deepEqual(io.text().split(/\n+/), [
-      ...["findings of network", "the changes", "briefing of network"],
-      ...["Stage network (1 of 5)", "Stage backup (2 of 5)", "Stage cutover (3 of 5)", "briefing of cutover"],
-      ...["Stage replicas (4 of 5)", "Stage verify (5 of 5)"],
+      "findings of network",
+      "the changes",
+      "briefing of network",
+      "Stage network (1 of 5)",
+      "Stage backup (2 of 5)",
+      "Stage cutover (3 of 5)",
+      "briefing of cutover",
+      "Stage replicas (4 of 5)",
+      "Stage verify (5 of 5)",
     ]);
   });
 

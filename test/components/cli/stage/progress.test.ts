@@ -107,15 +107,16 @@ describe("the progress display of a stage", () => {
 
   it("has one line for each step that does work, including those that run within the process of step stop", () => {
     const { lines } = followed(
-      ...[
-        begins("pause", "same"),
-        ends("pause", "same"),
-        begins("stop"),
-        writes("carry", "begins", { type: "begin" }),
-        logs('{"step":"stop"}'),
-        ends("stop"),
-      ],
-      ...[begins("carry"), ends("carry"), begins("passed-cutover"), ends("passed-cutover")],
+      begins("pause", "same"),
+      ends("pause", "same"),
+      begins("stop"),
+      writes("carry", "begins", { type: "begin" }),
+      logs('{"step":"stop"}'),
+      ends("stop"),
+      begins("carry"),
+      ends("carry"),
+      begins("passed-cutover"),
+      ends("passed-cutover"),
     );
     assert.deepEqual(lines, [
       "ok Preparing and stopping the server 0.0 s",

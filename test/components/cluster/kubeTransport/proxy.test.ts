@@ -53,7 +53,10 @@ describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () =>
       const config = through(server, `http://127.0.0.1:${portOf(proxy)}`);
       const caData = Buffer.from(ca).toString("base64");
       const clusters = config.clusters.map(({ skipTLSVerify: _skip, ...one }) => ({
-        ...{ ...one, server: `https://127.0.0.1:${portOf(server)}`, caData, skipTLSVerify: false },
+        ...one,
+        server: `https://127.0.0.1:${portOf(server)}`,
+        caData,
+        skipTLSVerify: false,
       }));
       return new KubeTransport(Object.assign(config, { clusters })).send({
         method: "GET",

@@ -62,7 +62,8 @@ describe("the revision whose objects a Kustomization applied last (I39)", () => 
   const after = (reason: string, status: string) =>
     appliedRevision({
       status: {
-        ...{ lastAppliedRevision: "old", lastAttemptedRevision: "new" },
+        lastAppliedRevision: "old",
+        lastAttemptedRevision: "new",
         conditions: [{ type: "Ready", status, reason }],
       },
     });

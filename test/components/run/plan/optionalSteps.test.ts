@@ -25,13 +25,20 @@ describe("optional steps, which only some configs need", () => {
         .map(({ id }) => id)
         .filter((id) => !ids.includes(id)),
       [
-        ...["talos-firewall", "backup-file"],
-        ...["ask-raft-values", "ask-replicas"],
-        ...["external-secrets", "snapshot-drill", "git-keys-land"],
+        "talos-firewall",
+        "backup-file",
+        "ask-raft-values",
+        "ask-replicas",
+        "external-secrets",
+        "snapshot-drill",
+        "git-keys-land",
         ...planSteps(3)
           .filter(({ stage }) => stage === "harden")
           .map(({ id }) => id),
-        ...["rollback-trial", "rollback-one-voter", "rollback-one-node", "rollback-ask-values"],
+        "rollback-trial",
+        "rollback-one-voter",
+        "rollback-one-node",
+        "rollback-ask-values",
       ],
     );
     assert.deepEqual(afterOf({}, "services"), ["compare-restarted"]);
