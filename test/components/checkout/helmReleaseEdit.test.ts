@@ -220,8 +220,10 @@ describe("helmReleaseEdit", () => {
     ],
   };
   for (const [name, [source, message]] of Object.entries(refused)) {
-    it(`refuses ${name}, and says where the problem is`, () =>
-      assert.throws(() => helmReleaseEdit(source, OPTIONS), message));
+    it(`refuses ${name}, and names the file`, () => {
+      assert.throws(() => helmReleaseEdit(source, OPTIONS), message);
+      assert.throws(() => helmReleaseEdit(source, OPTIONS), { message: /^k8s\/helm-release\.yaml:/ });
+    });
   }
 });
 

@@ -128,12 +128,9 @@ describe("the edit that ends OpenBao's exemption from a Kyverno policy for minim
       NAMESPACES.replace("namespaces:", "namespaces: &n") + "x: *n\n",
       /^floor\.yaml:13: another place reads this value by its anchor \(&n\)/,
     ],
-    "a file that mixes YAML's flow and block styles incorrectly": [
-      policy("any:\n  - resources:\n      namespaces: [vault]\n  - resources: { names: [x] }").replace(
-        "      exclude:\n        any:\n",
-        "      exclude: {\n any: [\n",
-      ),
-      /^floor\.yaml:/,
+    "to remove a list item together with the comment of another item": [
+      policy("any:\n  - resources:\n      namespaces: [velero, # one\n        vault]"),
+      /^floor\.yaml:\d+: this entry cannot be removed without also removing other text/,
     ],
     "a file without a Kyverno policy": [
       "kind: ConfigMap\nmetadata: { name: a }\n",
@@ -146,12 +143,13 @@ describe("the edit that ends OpenBao's exemption from a Kyverno policy for minim
     ],
   };
   for (const [title, [text, words]] of Object.entries(cases)) {
-    it(`refuses ${title}, and says where the problem is`, () => {
+    it(`refuses ${title}, and names the file`, () => {
       assert.throws(
         () => floor(text),
         (error: unknown) => {
           assert.ok(error instanceof LandRefusal, String(error));
           assert.match(error.message, words);
+          assert.match(error.message, /^floor\.yaml:/);
           return true;
         },
       );
