@@ -144,10 +144,12 @@ describe("gate check field-owners (I1, F53)", () => {
       );
     });
 
-    it("reports an edit with kubectl too, and names each field with its manager and time", async () => {
+    it("fails for an edit with kubectl too, and names each field with its manager and time", async () => {
       const fixture = owned(paused({}), by("kubectl-edit", [REPLICAS, ["spec", "suspend"]], T1));
+      const { verdict, found } = await judge(fixture);
+      assert.equal(verdict, "fail");
       assert.equal(
-        (await judge(fixture)).found,
+        found,
         `${REPLICAS.join(".")} by kubectl-edit (Apply, ${T1}), spec.suspend by kubectl-edit (Apply, ${T1})`,
       );
     });
