@@ -211,10 +211,16 @@ describe("delivery helm", () => {
     assert.equal(wantsRaft(await fixture.readRelease()), false);
   });
 
-  it("resumes by deleting the Secret that records the pause, without calling Helm", async () => {
+  it("resumes by deleting the Secret that records the pause, without calling Helm, and waits until the release is deployed", async () => {
     const fixture = await new HelmFixture("resume").carried();
     fixture.threeVoters().statefulSet(3);
     await fixture.done("land-git");
+    fixture.kube.answer("remove", pauseSecretPath("openbao"), () => {
+      fixture.has({ revision: 5, status: "pending-upgrade" });
+      return undefined;
+    });
+    await assert.rejects(fixture.runAs(resume), /for the Helm release to be deployed/);
+    fixture.has({ revision: 5, values: raftLayer('storage "raft" {}', "helm") });
     await fixture.runAs(resume);
     assert.equal(fixture.kube.peek(`/api/v1/namespaces/openbao/secrets/${PAUSE_SECRET}`), undefined);
     assert.deepEqual(helm.calls, []);
