@@ -21,6 +21,9 @@ describe("npm run stage", () => {
 
   const verbs = () => fixture.calls.map((call) => call[0]);
 
+  it("has the exit codes 0, 1 and 10, on which users' scripts rely", () =>
+    assert.deepEqual(STAGE_EXIT, { done: 0, failed: 1, refused: 10 }));
+
   describe("if Pulumi cannot open the stack during an outage", () => {
     let ends = 0;
     beforeEach(() => {
