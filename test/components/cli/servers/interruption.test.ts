@@ -12,7 +12,7 @@ describe("a command that is interrupted", () => {
       "a failed write to standard error",
       "uncaughtException",
       'process.stderr.emit("error", new Error("ENOSPC"))',
-      1,
+      EXIT.unexpected,
     ],
   ] as const)
     it(`finishes its clean-up after ${cause}, even if that happens twice`, () => {
