@@ -2,6 +2,7 @@
 import { podsPath } from "../../../cluster/paths";
 import type { PodView } from "../../../cluster/readWorkload";
 import { redactLine } from "../../../jobs/start/podWarnings";
+import { logEntries } from "../../../server/logEntries";
 import { READ_LINES } from "../../../server/podTrouble";
 import { known, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
@@ -44,27 +45,22 @@ export async function readPeerLogs(
     const entries = pods
       .filter(({ name }) => answers[name]?.known === true)
       .map(async ({ name, container }) => {
-        const read = async (query: Record<string, string>): Promise<string[]> => {
+        const read = (query: Record<string, string>): Promise<string> => {
           const path = `${podsPath(reader.config.namespace)}/${name}/log`;
-          return (await kube.text(path, { container, ...query }).catch(() => "")).split("\n");
+          return kube.text(path, { container, ...query }).catch(() => "");
         };
         const [start, recent] = await Promise.all([
           read({ limitBytes: String(START_BYTES) }),
           read({ sinceSeconds: String(RECENT_SECONDS), tailLines: READ_LINES }),
         ]);
         const peers = names.filter((one) => one !== name);
-        return [name, { ...summarise(joinEntries(recent), peers), ...findTakenPort(start) }] as const;
+        return [
+          name,
+          { ...summarise(logEntries(recent), peers), ...findTakenPort(start.split("\n")) },
+        ] as const;
       });
     return Object.fromEntries(await Promise.all(entries));
   });
-}
-
-/** OpenBao logs an error of several lines below its entry, indented. */
-function joinEntries(lines: readonly string[]): string[] {
-  return lines
-    .join("\n")
-    .replace(/\n +(?:\| )?/g, " ")
-    .split("\n");
 }
 
 function summarise(lines: readonly string[], peers: readonly string[]): PeerLog {
