@@ -1,9 +1,11 @@
 import { KubeError } from "../cluster/kubeClient";
+import { hasServerName } from "../cluster/podOwner";
 import { describeWarnings, redactLine } from "../jobs/start/podWarnings";
 import type { StepContext } from "../run/step";
 import { until } from "../run/until";
 import { READ_LINES, readPodTrouble, type PodTrouble } from "./podTrouble";
 import { readServerLog } from "./serverPods";
+import { watchingSetup } from "./watchSetup";
 
 /** How often to check, during a wait, whether the awaited server pod has a problem. */
 const POLL_MS = 20_000;
@@ -35,7 +37,8 @@ export async function withServerLog<T>(ctx: StepContext, pod: string, wait: () =
   };
   const timer = setInterval(() => void check(), POLL_MS);
   try {
-    return await wait();
+    // A test server has no remedy in its pod, and its Job reports its log.
+    return await (hasServerName(pod, ctx.input.release) ? watchingSetup(ctx, wait) : wait());
   } catch (error) {
     if (!(error instanceof KubeError) || error.reason !== "Timeout") throw error;
     const words = await describePodTrouble(ctx, pod).catch(() => reported);

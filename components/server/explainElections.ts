@@ -9,20 +9,22 @@ import {
   repeatedElections,
   type ElectionFacts,
 } from "./elections";
+import { currentLeader } from "./leader";
 import { serverConfig } from "./renderedConfig";
 import { serverPods } from "./serverPods";
+import { readFailedSetups } from "./watchSetup";
 
 /** The codes of the refusals that a missing or changing leader leads to. */
 const LEADER_HAZARDS = ["F70", "I28", "I33", "I35"];
 
 /**
- * If the servers' logs show repeated Raft elections, adds that cause and its remedy to the error of a failed
- * step. Repeated elections can make any request or wait fail, so the step's own error rarely mentions them.
+ * If the servers' logs show why there is no stable leader, adds that cause and its remedy to the error of a failed
+ * step. A missing leader can make any request or wait fail, so the step's own error rarely mentions it.
  */
 export async function explainElections(ctx: StepContext, error: unknown): Promise<unknown> {
   if (!(error instanceof Error) || !mayBeCausedByElections(error)) return error;
   // Ignore a failure to read the logs, so that it does not replace the step's own error.
-  const found = await readElectionFacts(ctx).then(repeatedElections, () => undefined);
+  const found = await findCause(ctx).catch(() => undefined);
   if (found === undefined) return error;
   const remedy = [...partsOf(found.remedy), ...remedyOf(error)];
   const explain = (message: string) => `${found.cause}. The step ended with: ${message}`;
@@ -30,6 +32,13 @@ export async function explainElections(ctx: StepContext, error: unknown): Promis
   // Change the error in place, because its class determines the exit code.
   error.message = explain(error.message);
   return withRemedy(error, remedy);
+}
+
+async function findCause(ctx: StepContext): Promise<ReturnType<typeof repeatedElections>> {
+  const setup = await readFailedSetups(ctx);
+  if (setup !== undefined && (await currentLeader(ctx)) === undefined)
+    return { cause: setup.cause, remedy: [...setup.evidence, ...setup.remedy] };
+  return repeatedElections(await readElectionFacts(ctx));
 }
 
 function mayBeCausedByElections(error: Error): boolean {

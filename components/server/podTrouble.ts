@@ -3,12 +3,14 @@
 import type { V1ContainerStatus, V1Pod } from "@kubernetes/client-node";
 import type { KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
+import type { Query } from "../cluster/kubeTransport";
 import { podsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import { clean } from "../text/text";
 import { docsPath } from "../config/commands";
 import { FENCE_TEXT } from "../jobs/stepJobs";
 import { readPodWarnings, redactLine, type PodWarnings } from "../jobs/start/podWarnings";
+import { failedSetupIn, SETUP_LOG_LINES, SETUP_LOG_SECONDS, type FailedSetup } from "./failedSetup";
 import { logShowsStuckFollower } from "./stuckFollowerLog";
 import { VALUES } from "../chart/values";
 
@@ -64,6 +66,8 @@ export interface PodTrouble extends PodWarnings {
     readonly showsFence: boolean;
     /** True if the server has exited because it is OpenBao 2.7 or later, and its config selects file storage. */
     readonly lacksFileStorage: boolean;
+    /** Present if the server's last post-unseal setup has failed. */
+    readonly failedSetup?: FailedSetup | undefined;
   };
 }
 
@@ -75,14 +79,14 @@ interface ServerName {
 /**
  * Reads the warning events, the exit codes and the end of the log of a server pod.
  * @param run which log to read if the container has restarted: that of the run that exited, or that of the
- * running server
+ * running server. "recent" reads only the last seconds of the latter
  * @throws KubeError if the pod cannot be read
  */
 export async function readPodTrouble(
   kube: KubeReader,
   server: ServerName,
   name: string,
-  run: "exited" | "current",
+  run: "exited" | "current" | "recent",
 ): Promise<PodTrouble> {
   const path = `${podsPath(server.namespace)}/${name}`;
   const pod = await kube.find<V1Pod & KubeObject>(path);
@@ -91,13 +95,15 @@ export async function readPodTrouble(
   const status = containerStatuses.find((one) => one.name === container);
   const ended = lastTermination(status);
   const isRunning = status?.state?.running !== undefined;
-  const hasLog = container !== undefined && (ended !== undefined || (isRunning && run === "current"));
+  const hasLog = container !== undefined && (ended !== undefined || (isRunning && run !== "exited"));
   const previous = isRunning && run === "exited" && { previous: "true" };
+  const part: Query =
+    run === "recent"
+      ? { sinceSeconds: String(SETUP_LOG_SECONDS), tailLines: SETUP_LOG_LINES }
+      : { tailLines: READ_LINES };
   const [log, events] = await Promise.all([
     // The log is briefly unavailable while a container is being replaced.
-    hasLog
-      ? kube.text(`${path}/log`, { container, tailLines: READ_LINES, ...previous }).catch(() => undefined)
-      : undefined,
+    hasLog ? kube.text(`${path}/log`, { container, ...part, ...previous }).catch(() => undefined) : undefined,
     readPodWarnings(kube, server.namespace, pod, { kind: "StatefulSet", name: server.release }),
   ]);
   return {
@@ -132,5 +138,6 @@ function summariseLog(log: string): NonNullable<PodTrouble["log"]> {
       log.lastIndexOf(CONFIGURED) > log.lastIndexOf(STARTED) || last.some((line) => NO_API_SERVER.test(line)),
     showsFence: last.some((line) => line.includes(FENCE_TEXT)),
     lacksFileStorage: last.some((line) => /unknown storage type file\b/i.test(line)),
+    failedSetup: failedSetupIn(log),
   };
 }

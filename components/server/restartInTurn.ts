@@ -13,6 +13,7 @@ import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { leaderPod, requireLeader } from "./leader";
 import { waitUntilActive, waitForPod, waitForRunning } from "./serverWaits";
+import { refuseFailedTakeover } from "./watchSetup";
 import { proveSuccessors } from "./successor/prove";
 import { kubectl } from "../config/commands";
 import { endBackOff, replacePod } from "./podControl";
@@ -82,8 +83,13 @@ async function restartAll(
     // The leader steps down first, and is restarted once another node has taken over. If it keeps being
     // re-elected, it is restarted anyway.
     const shouldStepDown = next === leader && stepDowns++ < MAX_STEP_DOWNS;
-    if (shouldStepDown) logProgress(ctx, `asking the leader ${leader} to step down`);
-    if (shouldStepDown && (await stepDown(ctx, [...now.keys()], leader)).leader !== leader) continue;
+    if (shouldStepDown) {
+      logProgress(ctx, `asking the leader ${leader} to step down`);
+      const election = await stepDown(ctx, [...now.keys()], leader);
+      // The server that is about to be restarted may be the only one that can lead.
+      await refuseFailedTakeover(ctx, election.leader, election.seconds);
+      if (election.leader !== leader) continue;
+    }
     await restart(ctx, next, bringUp);
     restarted.add(next);
   }

@@ -16,6 +16,7 @@ import { until } from "../run/until";
 import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
 import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
 import { leaderPod } from "./leader";
+import { watchingSetup } from "./watchSetup";
 
 const ELECTION_SECONDS = 60;
 const READY_SECONDS = 30;
@@ -41,7 +42,8 @@ export async function stepDown(
       ctx.bao(leader).request("PUT", "/v1/sys/step-down", { token: rootToken }),
     );
     if (reply.status !== 204 && reply.status !== 200) throw unexpected(ctx.bao(leader), "step-down", reply);
-    return { leader: await nextLeader(ctx, pods, leader), seconds: (Date.now() - started) / 1000 };
+    const next = await watchingSetup(ctx, () => nextLeader(ctx, pods, leader));
+    return { leader: next, seconds: (Date.now() - started) / 1000 };
   });
 }
 

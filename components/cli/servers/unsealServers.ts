@@ -110,7 +110,7 @@ function nextSealedServer(
   const { config, log } = command;
   let explainAt = performance.now() + EXPLAIN_AFTER_MS;
   let announced: string | undefined;
-  let hasShownHang = false;
+  let hasShownObstacle = false;
   let findings: readonly Finding[] = [];
   const poll = async (): Promise<{ value: SealedPod | undefined } | { seen: string }> => {
     const facts = await command.readFacts();
@@ -135,10 +135,10 @@ function nextSealedServer(
     if (awaited !== announced) log(`waiting for ${awaited}`);
     announced = awaited;
     const seen = findings.map(({ cause }) => cause).join("; ");
-    const hanging = findings.filter(({ hangs }) => hangs === true);
-    if (hanging.length > 0 && !hasShownHang) {
-      hasShownHang = true;
-      log(hanging.map(({ cause }) => cause).join("; "), adviceOf(hanging));
+    const obstacles = findings.filter(({ hangs, failsSetup }) => hangs === true || failsSetup === true);
+    if (obstacles.length > 0 && !hasShownObstacle) {
+      hasShownObstacle = true;
+      log(obstacles.map(({ cause }) => cause).join("; "), adviceOf(obstacles));
     } else if (performance.now() >= explainAt) {
       explainAt = Infinity;
       log(

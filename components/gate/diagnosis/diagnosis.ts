@@ -13,6 +13,7 @@ import {
   leftValuesAdvice,
   missingActiveLabel,
 } from "./earlyValues";
+import { withFailingSetup } from "./failingSetup";
 import type { Diagnosis, Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { noLeader } from "./noLeader";
@@ -42,9 +43,9 @@ export function diagnose(facts: StatusFacts, config: MigrationConfig): Diagnosis
   const leader = activePod(facts.servers);
   const wrongStore = oldValues(facts, config) ?? secondStore(facts, config);
   if (wrongStore !== undefined) return wrongStore;
-  return leader === undefined
-    ? withoutLeader(facts, config)
-    : { ...withLeader(facts, config, leader), served: true };
+  if (leader !== undefined) return { ...withLeader(facts, config, leader), served: true };
+  const findings = podNames(facts, config).flatMap((name) => diagnosePod(facts, config, name) ?? []);
+  return withFailingSetup(facts, withoutLeader(facts, config, findings), findings);
 }
 
 /**
@@ -125,10 +126,10 @@ function changesStorage(facts: StatusFacts): boolean {
   return name === "switching" || isRollingBack;
 }
 
-function withoutLeader(facts: StatusFacts, config: MigrationConfig): Diagnosis {
+/** @param findings the findings about the servers that are not unsealed */
+function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: readonly Finding[]): Diagnosis {
   const pods = valueOr(facts.pods, []);
   const names = podNames(facts, config);
-  const findings = names.flatMap((name) => diagnosePod(facts, config, name) ?? []);
   const since = phaseIn(facts).outage?.since;
   // A server that gives no answer may be the active one.
   const silent = findings.find(({ state }) => state === "unknown");

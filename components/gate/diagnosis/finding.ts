@@ -51,6 +51,8 @@ export interface Finding {
   readonly hangs?: true;
   /** Set if the server continues without a restart once the cause is removed. */
   readonly endsByItself?: true;
+  /** Set if a server's post-unseal setup fails. No run can remove that cause, so the remedy applies during a run, too. */
+  readonly failsSetup?: true;
 }
 
 export interface Diagnosis extends Finding {

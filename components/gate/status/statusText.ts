@@ -25,9 +25,9 @@ export function targetLine({ context, namespace, release }: Status): string {
 export function statusLines(status: Status, paint = PLAIN, withNext = true): string[] {
   const { diagnosis, run, waitsFor, next, wayBack } = status;
   const place = placeOf(status, status);
-  // A run in progress restarts and unseals the servers itself, so no remedy is shown then. Otherwise the
+  // A run in progress restarts and unseals the servers itself, so no remedy for that is shown then. Otherwise the
   // diagnosis's remedy already contains the unseal command, and replaces `waitsFor`.
-  const hasRemedy = run === undefined && diagnosis.remedy.length > 0;
+  const hasRemedy = (run === undefined || diagnosis.failsSetup === true) && diagnosis.remedy.length > 0;
   const remedy = hasRemedy ? diagnosis.remedy : [];
   const advice = [
     hasRemedy ? undefined : waitsFor,

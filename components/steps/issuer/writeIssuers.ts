@@ -10,6 +10,7 @@ import { health } from "../../openbao/openBaoStatus";
 import { pendingIssuers, type PendingIssuers, type RecordId } from "../../run/issuerRecord";
 import { STOP_STEPS } from "../../run/phase";
 import type { Facts, StepContext } from "../../run/step";
+import { watchingSetup } from "../../server/watchSetup";
 
 /** Every token that OpenBao issues or checks in the meantime has the wrong issuer, so the server is asked often. */
 const POLL_MS = 25;
@@ -60,7 +61,7 @@ export async function writingIssuers<T>(
       ctx.log(describeMissing(missing), [WRITE_BY_HAND, ...issuerCommands(missing.issuers)]);
   };
   // Neither half may outlive this function, because the step's Lease ends after it.
-  const [worked, written] = await Promise.allSettled([work, write()]);
+  const [worked, written] = await Promise.allSettled([work, watchingSetup(ctx, write)]);
   if (written.status === "rejected") throwIfStopped(written.reason);
   if (worked.status === "rejected") throw worked.reason;
   return worked.value;

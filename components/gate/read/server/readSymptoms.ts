@@ -21,7 +21,7 @@ import { storePlace } from "../storage/readDataVolume";
 import type { Reader } from "../reader";
 import { readPeerLogs } from "./readPeerLogs";
 import { readRevisions } from "./readRevisions";
-import type { ServerAnswers } from "./readServers";
+import { activePod, type ServerAnswers } from "./readServers";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -118,23 +118,24 @@ async function readElections(reader: Reader, answers: ServerAnswers): Promise<Ob
   );
 }
 
-/** Reads events and logs only for the pods that are not unsealed, so that a healthy server costs no request. */
+/** Reads events and logs for an unsealed pod only if no server is active, so that a healthy server costs no request. */
 async function readTroubles(
   reader: Reader,
   pods: readonly PodView[],
   answers: ServerAnswers,
 ): Promise<Observed<Readonly<Record<string, PodTrouble>>>> {
   const { config } = reader;
-  const names = [...new Set([`${config.release}-0`, ...pods.map(({ name }) => name)])].filter((name) => {
-    const answer = answers[name];
-    return answer?.known !== true || answer.value.seal.sealed;
-  });
+  const isUnsealed = (name: string): boolean =>
+    answers[name]?.known === true && !answers[name].value.seal.sealed;
+  const names = [...new Set([`${config.release}-0`, ...pods.map(({ name }) => name)])].filter(
+    (name) => !isUnsealed(name) || activePod(answers) === undefined,
+  );
   if (names.length === 0) return known({});
   return reader.read("the pods' events and logs", async (kube) => {
     const entries = names.map(async (name) => {
       const pod = pods.find((one) => one.name === name);
       const run = answers[name]?.known !== true && pod?.isCrashing === true ? "exited" : "current";
-      return [name, await readPodTrouble(kube, config, name, run)] as const;
+      return [name, await readPodTrouble(kube, config, name, isUnsealed(name) ? "recent" : run)] as const;
     });
     return Object.fromEntries(await Promise.all(entries));
   });

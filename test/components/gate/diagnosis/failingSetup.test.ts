@@ -1,0 +1,78 @@
+import assert from "node:assert/strict";
+import { readStatus } from "../../../../components/cli/statusCommand";
+import { blocks, formatReport } from "../../../../components/gate/report";
+import { statusLines } from "../../../../components/gate/status/statusText";
+import { unwatchedCutover } from "../../../support/fixtures/cutover/unwatchedCutover";
+import { configOf, NS, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { auditFailure, COMPLETE, STARTING } from "../../../support/fixtures/setupLogs";
+
+const POD = `${NS}/pods/openbao-0`;
+const LOG = `${POD}/log`;
+const RUNNING = { status: { containerStatuses: [{ name: "openbao", state: { running: {} } }] } };
+
+async function statusIn(fixture: GateFixture) {
+  const status = await readStatus(configOf(), fixture.access, "prod");
+  return { ...status, screen: statusLines(status).join(" ").replace(/\s+/g, " ") };
+}
+
+/** @param recent the last seconds of the log, which has a failed setup before them */
+function afterCutover(recent: string, health = 429): GateFixture {
+  const fixture = unwatchedCutover("serving").patch(POD, RUNNING);
+  Object.assign(fixture.servers["openbao-0"]!, { health, isLeader: health === 200 });
+  fixture.kube.answer(
+    "text",
+    LOG,
+    (_path, { sinceSeconds }) => (sinceSeconds ? "" : auditFailure()) + recent,
+  );
+  return fixture;
+}
+
+function sealedOnFiles(log: string): GateFixture {
+  const fixture = standaloneFixture();
+  Object.assign(fixture.servers["openbao-0"]!, { health: 503 }).seal["sealed"] = true;
+  fixture.patch(POD, RUNNING).kube.answer("text", LOG, () => log);
+  return fixture;
+}
+
+describe("the diagnosis of a server whose post-unseal setup fails", () => {
+  it("has the log's cause and the remedy after the cutover, and then leads on", async () => {
+    const { screen } = await statusIn(afterCutover(auditFailure()));
+    assert.match(
+      screen,
+      /NOT available.* openbao-0 cannot become active.* unable to open .* exec openbao-0 -- sh -c .* \/openbao\/trail .* To continue stage cutover/,
+    );
+    assert.doesNotMatch(screen, /is starting on Raft/);
+  });
+
+  it("keeps its remedy on the screen during a run", async () => {
+    const status = await statusIn(afterCutover(auditFailure()));
+    assert.match(statusLines({ ...status, run: { holder: "ada" } }).join(" "), /mkdir/);
+  });
+
+  it("lets the stage and a rollback run", async () => {
+    for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }]) {
+      const fixture = afterCutover(auditFailure());
+      const { report } = await fixture.gate(configOf(values));
+      assert.equal(blocks(report), false, formatReport(report));
+    }
+  });
+
+  it("is not given for an old failure of a server that is now slow, or active", async () => {
+    for (const [health, cause] of [
+      [429, /is starting on Raft/],
+      [200, /is the active node/],
+    ] as const)
+      assert.match((await statusIn(afterCutover(STARTING, health))).diagnosis.cause, cause);
+  });
+
+  it("says on file storage that the server has sealed itself, and unseals it after the remedy", async () => {
+    const { screen, diagnosis } = await statusIn(sealedOnFiles(auditFailure()));
+    assert.equal(diagnosis.state, "sealed");
+    assert.match(screen, /sealed itself again.* mkdir .* npm run unseal/);
+  });
+
+  it("is not given for a server that has worked since, and that somebody has sealed", async () => {
+    const { diagnosis } = await statusIn(sealedOnFiles(auditFailure() + STARTING + COMPLETE));
+    assert.equal(diagnosis.cause, "openbao-0 is sealed");
+  });
+});

@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { commandsOf } from "../../../components/config/remedy";
+import { adviseOnSetups, failedSetupIn } from "../../../components/server/failedSetup";
+import * as logs from "../../support/fixtures/setupLogs";
+import { tempFolder } from "../../support/tempFolder";
+
+const adviceFor = (log: string) => adviseOnSetups(new Map([["openbao-1", failedSetupIn(log)!]]))!;
+
+describe("the search for a failed post-unseal setup in a log", () => {
+  for (const [format, log] of Object.entries({
+    "2.4.0": logs.auditFailure(undefined, "2.4.0"),
+    "2.6.2": logs.auditFailure(),
+    JSON: logs.AUDIT_FAILURE_IN_JSON,
+  }))
+    it(`finds the error and the folder of an audit device in the format of ${format}`, () => {
+      const { lines, auditFolders } = failedSetupIn(log)!;
+      assert.deepEqual(auditFolders, ["/openbao/trail"]);
+      assert.match(lines.join("\n"), /^.*unable to open.*\n.*failed to setup audit table.*$/);
+    });
+
+  for (const [condition, log] of Object.entries({
+    "a later setup is complete": logs.auditFailure() + logs.ELECTED + logs.STARTING + logs.COMPLETE,
+    "the first setup is still running": logs.ELECTED + logs.STARTING + logs.MISSING_PLUGIN,
+    "the setup has ended with the leadership": logs.STARTING + logs.failedWith("context canceled"),
+    "only the setup of a standby has failed": logs
+      .auditFailure()
+      .replace("core: post-unseal setup f", "core: read-only post-unseal setup f"),
+  }))
+    it(`finds nothing if ${condition}`, () => assert.equal(failedSetupIn(log), undefined));
+
+  it("still finds the failure if only the setup of a standby has completed since", () =>
+    assert.ok(failedSetupIn(logs.auditFailure() + logs.AS_STANDBY + logs.STARTING + logs.COMPLETE)));
+
+  it("finds any other failure, and does not blame a missing plugin for it", () => {
+    const advice = adviceFor(
+      logs.STARTING + logs.MISSING_PLUGIN + logs.failedWith("failed to setup auth table"),
+    );
+    assert.equal(advice.cause, "openbao-1 cannot become active, because the post-unseal setup fails");
+    assert.match(advice.evidence.join("\n"), /^.*failed to setup auth table"$/);
+  });
+
+  it("shows no token, and offers no command for a path that contains one", () => {
+    const token = `s.${"aB3".repeat(8)}`;
+    const advice = JSON.stringify(adviceFor(logs.auditFailure(`/logs/${token}/audit.log`)));
+    assert.ok(!advice.includes(token) && !advice.includes("mkdir"), advice);
+  });
+});
+
+describe("the command that creates an audit device's folder", () => {
+  it("treats the path as text, and repairs a folder that OpenBao has created with mode 0600", () => {
+    const base = tempFolder("audit-folder");
+    const folder = join(base, "trail", "a b $(touch x) '*");
+    mkdirSync(join(base, "trail"), { mode: 0o600 });
+    const [command] = commandsOf(adviceFor(logs.auditFailure(join(folder, "audit.log"))).remedy);
+    assert.ok(command?.tool === "kubectl");
+    const [program, ...args] = command.args.slice(command.args.indexOf("--") + 1);
+    execFileSync(program!, args, { cwd: base });
+    assert.deepEqual([statSync(folder).isDirectory(), existsSync(join(base, "x"))], [true, false]);
+  });
+});
