@@ -59,6 +59,9 @@ export interface EveryStep {
   notRouted?: string;
   /** In a refusal, the number of storage entries that would not open on Raft. Step stop can repeat the trial that finds them. */
   unopened?: number;
+  /** In a refusal, the server on which mounts are dead that have worked before, and the ids of these mounts. */
+  deadOn?: string;
+  deadMounts?: readonly string[];
 }
 
 // The types below are groups of fields that several steps share.

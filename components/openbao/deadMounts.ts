@@ -1,21 +1,35 @@
 // Detects mounts whose plugin is missing. The server still starts and lists such a mount, so only a request
 // to the mount reveals the problem.
+import { TaskStack } from "./inventory/taskStack";
+import { ReadWindow } from "./inventory/readWindow";
+import { askMount, type MountState } from "./mountHelp";
 import { encodePath, type OpenBao } from "./openBaoClient";
 import type { Mount } from "./passiveEngines";
 import type { Credential } from "./keys/concealed";
 
-/** Returns the given mounts that the server cannot route a request to. */
-export async function deadMounts(
+/** Returns the given mounts for which the server says that their plugin does not run. */
+export function deadMounts(bao: OpenBao, token: Credential, mounts: readonly Mount[]): Promise<Mount[]> {
+  return mountsIn("dead", bao, token, mounts);
+}
+
+/** Returns the given mounts that answer a request. A mount can be neither dead nor working: see MountState. */
+export function workingMounts(bao: OpenBao, token: Credential, mounts: readonly Mount[]): Promise<Mount[]> {
+  return mountsIn("works", bao, token, mounts);
+}
+
+async function mountsIn(
+  state: MountState,
   bao: OpenBao,
   token: Credential,
   mounts: readonly Mount[],
 ): Promise<Mount[]> {
-  const dead: Mount[] = [];
-  for (const mount of mounts) {
-    // Probe with a help request: every token may send one, and every plugin answers it without reading its
-    // data or calling other systems.
-    const path = `/v1/${encodePath(mount.path)}?help=1`;
-    if ((await bao.request("GET", path, { token })).status !== 200) dead.push(mount);
-  }
-  return dead;
+  const found = new Set<Mount>();
+  const tasks = new TaskStack();
+  for (const mount of mounts)
+    tasks.push(async () => {
+      const send = (query: string) => bao.request("GET", `/v1/${encodePath(mount.path)}${query}`, { token });
+      if ((await askMount(send)) === state) found.add(mount);
+    });
+  await tasks.drain(new ReadWindow());
+  return mounts.filter((mount) => found.has(mount));
 }

@@ -56,6 +56,8 @@ export interface VerdictOptions extends Omit<CompareOptions, "accepted"> {
   readonly isSampled?: boolean;
   /** Makes a strict comparison refuse the changes that only an administrator can make, too. @default false */
   readonly refusesChanges?: boolean;
+  /** Further warnings to show and to record. @default none */
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -66,13 +68,13 @@ export function judgeLiveServer(
   ctx: StepContext<"accepted" | "namesFile">,
   before: Inventory,
   after: Inventory,
-  { stillIntact, isSampled, refusesChanges, ...allowed }: VerdictOptions,
+  { stillIntact, isSampled, refusesChanges, warnings: further = [], ...allowed }: VerdictOptions,
 ): ComparisonFacts {
   const options = { ...allowed, accepted: ctx.input.accepted };
   const comparison = compareInventory(before, after, options);
   writeNames(ctx, () => differenceNames(before, after, options));
   const isStrict = options.inUse !== true;
-  const warnings = decreaseWarnings(comparison);
+  const warnings = [...further, ...decreaseWarnings(comparison)];
   for (const line of [...(isStrict ? differenceLines(comparison) : []), ...warnings]) ctx.log(line);
   const facts = { ...comparisonFacts(comparison), ...(isSampled === true && { sampled: true }) };
   concludeComparison(ctx, facts, {

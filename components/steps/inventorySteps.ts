@@ -3,14 +3,11 @@
 import { isEntryOf } from "../cluster/journal";
 import { readReleaseJournal } from "../run/releaseJournal";
 import type { StepId } from "../cluster/stepFacts";
-import { OpenBaoUnreachable } from "../openbao/openBaoClient";
 import { findAffectedMounts } from "../openbao/differences/affectedMounts";
 import { withUnlistedNames } from "../openbao/inventory/baseline";
 import { TOKENS } from "../openbao/inventory/compareInventory";
 import { takeInventory, type InventoryOptions } from "../openbao/inventory/inventory";
-import { isLeader } from "../openbao/openBaoStatus";
 import type { Inventory } from "../openbao/inventory/entries";
-import { NotActive } from "../openbao/inventory/inventoryReader";
 import {
   inventoryKey,
   loadInventory,
@@ -19,6 +16,7 @@ import {
 } from "../openbao/inventory/inventoryStore";
 import type { Pacing } from "../openbao/inventory/pacedTasks";
 import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
+import { askMounts, mountsNotWorking, requireWorkingLeader } from "./mountVerdict";
 import { explainingOutOfMemory } from "../server/outOfMemory";
 import {
   logProgress,
@@ -29,7 +27,7 @@ import {
   type StepContext,
   type Observation,
 } from "../run/step";
-import { leaderAfterElection, noActiveNode } from "../server/leader";
+import { askLeader } from "../server/askLeader";
 import { waitForSealStatus } from "../server/serverWaits";
 import { readServerState, podNames } from "../server/serverState";
 import { notComparedSentence } from "../run/comparisonLine";
@@ -37,12 +35,6 @@ import { windowFor } from "../openbao/inventory/readWindow";
 import { checkPostponedPeer } from "../server/firstPeer";
 import { orWaitForToken } from "./waitForToken";
 import { NOTE } from "../run/stepEvents";
-
-/**
- * The maximum number of leaders from which one run tries to read the content inventory. A cluster that
- * changes its leader more often has another problem.
- */
-const MAX_LEADERS = 4;
 
 const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
 
@@ -101,7 +93,13 @@ export function inventoryStep(
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
       const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
       if (unread !== undefined) ctx.log(unread);
-      await saveInventory(ctx.kube, namespace, label, withUnlistedNames(inventory, earlier));
+      const record = label === method.comparedWith && {
+        mountsNotWorking: mountsNotWorking(await askMounts(ctx, `${release}-0`)),
+      };
+      await saveInventory(ctx.kube, namespace, label, {
+        ...withUnlistedNames(inventory, earlier),
+        ...record,
+      });
     },
 
     async verify(ctx): Promise<Facts<InventoryStep>> {
@@ -159,7 +157,13 @@ export function compareStep(
         );
       }
       const { statefulSet } = await readServerState(ctx);
-      const take = () => takeInventoryFromLeader(ctx, podNames(statefulSet), before);
+      const pods = podNames(statefulSet);
+      let mountWarnings: readonly string[] = [];
+      const take = async (): Promise<Inventory> => {
+        // The mounts come first, because the items of a dead mount would look lost.
+        if (later === undefined) mountWarnings = (await requireWorkingLeader(ctx, pods)).warnings;
+        return takeInventoryFromLeader(ctx, pods, before);
+      };
       const after = await (at === "cutover" ? readAfterOutage(ctx, take) : take());
       // Every inventory but "cutover" was taken of the new store. It may list tokens that are about to
       // expire, such as the tokens in a snapshot or the tokens of the user's Jobs that filled the store.
@@ -169,6 +173,7 @@ export function compareStep(
       const volatile = [...ctx.input.volatile, ...mayRunOut, ...(later?.removed ?? [])];
       if (at === "cutover") ctx.log(unreadLine(ctx), [], NOTE);
       return judgeLiveServer(ctx, before, after, {
+        warnings: mountWarnings,
         volatile,
         inUse,
         isSampled:
@@ -202,30 +207,14 @@ function readAfterOutage(ctx: StepContext, take: () => Promise<Inventory>): Prom
  * taken again from the new leader.
  * @param before the inventory that the result will be compared with. Secrets that it lacks are only listed.
  */
-export async function takeInventoryFromLeader(
+export function takeInventoryFromLeader(
   ctx: StepContext<"strict">,
   pods: readonly string[],
   before?: Inventory,
 ): Promise<Inventory> {
-  for (let left = MAX_LEADERS; ; left--) {
-    const leader = await leaderAfterElection(ctx, pods);
-    if (leader === undefined) throw noActiveNode(ctx, pods);
-    try {
-      const read = await takeInventoryFromPod(ctx, leader, before && { before, addedByName: true });
-      // Discard the result if the node is no longer the leader. Since OpenBao 2.5 a standby answers reads
-      // itself, and its data may lag behind.
-      if (await isLeader(ctx.bao(leader))) return read;
-      throw new NotActive(`${leader} has become a standby`);
-    } catch (error) {
-      const gone = error instanceof NotActive || error instanceof OpenBaoUnreachable;
-      if (!gone) throw error;
-      if (left === 1)
-        throw new Error(
-          `the active node changed ${MAX_LEADERS} times while the content was read, the last time: ${error.message}. Check whether a node is sealed, or too slow to remain the leader (CPU, disk, network) [F48]`,
-        );
-      ctx.log(`${leader} is no longer the active node, so the content is read again from the next one`);
-    }
-  }
+  return askLeader(ctx, pods, (leader) =>
+    takeInventoryFromPod(ctx, leader, before && { before, addedByName: true }),
+  );
 }
 
 /** Takes a content inventory from one pod. Its digests use the HMAC key of this migration. */

@@ -237,11 +237,11 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F70: [
     "The Raft cluster has no leader, or the leadership does not pass to the intended server.",
-    "Unseal all voters. Restart the server that the message names.",
+    "Unseal all voters, and follow the message. It says whether a server needs a restart, or [cannot become active](troubleshooting.md#a-server-cannot-become-active).",
   ],
   F71: [
-    "A mount fails to start with the image that was tested, because that image lacks the mount's plugin or cannot run it.",
-    "Before you upgrade, install the plugin, or disable the mount if nobody uses it.",
+    "A mount that worked before fails on a server, or with the image that was tested, because its plugin is missing there or cannot run.",
+    "Give every server the plugin, or do without the mount: [troubleshooting.md](troubleshooting.md#a-mount-does-not-work).",
   ],
   F72: [
     "A step or command cannot run, because an earlier step or stage that it depends on is not done, or its record in the journal is missing.",

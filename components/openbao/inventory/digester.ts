@@ -28,6 +28,11 @@ export class Digester {
       .toString("base64url");
   }
 
+  /** Returns the id of an item in an inventory. */
+  entryId({ kind, name }: Pick<InventoryEntry, "kind" | "name">): string {
+    return this.of("id", [kind, name]);
+  }
+
   /** Returns a short identifier of the HMAC key that does not reveal the key. */
   keyId(): string {
     return this.of("key-id", null).slice(0, 8);

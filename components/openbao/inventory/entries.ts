@@ -44,6 +44,11 @@ export interface Inventory {
   readonly notCompared: readonly string[];
   /** The folders that the server failed to list. `notCompared` names only their mounts, because messages show it. */
   readonly unlisted?: readonly string[];
+  /**
+   * The mounts that were not seen to work, by the names of their items. It is absent if the mounts were not asked, as in
+   * releases up to 1.4.0.
+   */
+  readonly mountsNotWorking?: Readonly<Record<string, "dead" | "unknown">>;
 }
 
 export type EntryKind =

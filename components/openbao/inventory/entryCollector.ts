@@ -19,7 +19,7 @@ export class EntryCollector {
   ) {}
 
   add(note: EntryNote): void {
-    const id = this.digester.of("id", [note.kind, note.name]);
+    const id = this.digester.entryId(note);
     // A name can be listed twice if a client's write shifts the pages of a listing. The later read replaces
     // the earlier one.
     this.byId.set(id, { id, ...note });

@@ -4,6 +4,7 @@ import { at, isMap } from "../../cluster/fields";
 import { docsPath, bao as baoCommand } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
 import type { Credential } from "../keys/concealed";
+import { askMount, type MountState } from "../mountHelp";
 import type { QuotaPacer } from "../quota/quotaPacer";
 import { readQuotaRules, type QuotaRules, type RequestPath } from "../quota/quotaRules";
 import { ReadWindow } from "./readWindow";
@@ -104,6 +105,16 @@ export class InventoryReader {
       if (error instanceof OpenBaoUnreachable) return undefined;
       throw error;
     }
+  }
+
+  /** Asks a mount whether it works. A plugin may hang, so the timeout is short. */
+  mountState(namespace: string, path: string): Promise<MountState> {
+    return askMount(async (query) => {
+      const reply = await this.sendInTurn("GET", { namespace, path }, EXTERNAL_TIMEOUT_MS, query);
+      const concernsMount = reply.status === 500 && !knowsNoLeader(reply);
+      // Messages leave out the mount's path.
+      return concernsMount ? reply : this.checkReply(reply, "HELP", "MOUNT", namespace);
+    });
   }
 
   /** Lists the keys under an API path. OpenBao returns status 404 for an empty list. */

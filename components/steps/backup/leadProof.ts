@@ -7,7 +7,7 @@ import { serverContainer } from "../../cluster/serverContainer";
 import { placeOf, type PathPlace } from "../../jobs/pathPlace";
 import { TRIAL, TRIAL_SOURCE } from "../../jobs/stepJobs";
 import { helperContainers } from "../../jobs/trialContainers";
-import { deadMounts } from "../../openbao/deadMounts";
+import { deadMounts, workingMounts } from "../../openbao/deadMounts";
 import { Digester } from "../../openbao/inventory/digester";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
 import type { Credential } from "../../openbao/keys/concealed";
@@ -91,10 +91,19 @@ export class LeadProver implements LeadTest {
       );
       return needs.filter(({ mount }) => dead.some(({ path }) => path === mount?.path));
     };
-    const dead = await deadOn(running.bao, plugins);
-    const deadBefore = await deadOn(this.ctx.bao(`${this.ctx.input.release}-0`), dead);
+    const working = await workingMounts(
+      running.bao,
+      token,
+      plugins.flatMap(({ mount }) => mount ?? []),
+    );
+    const failing = plugins.filter(({ mount }) => !working.some((one) => one === mount));
+    const dead = await deadOn(running.bao, failing);
+    const deadBefore = await deadOn(this.ctx.bao(`${this.ctx.input.release}-0`), failing);
     for (const need of plugins.filter((one) => !deadBefore.includes(one))) {
-      const doubt = this.doubt(need, running, dead.includes(need));
+      const isUnclear = failing.includes(need) && !dead.includes(need);
+      const doubt = isUnclear
+        ? "the mount gave no clear answer on the test server"
+        : this.doubt(need, running, dead.includes(need));
       if (doubt !== undefined) this.doubts.set(need, doubt);
     }
     this.refuse(

@@ -1,8 +1,15 @@
 // Before: the leader has changed, and step restart-nodes is done. Even if that step has restarted no node, this is the
 // first comparison since the failover test made another node load the store.
 // After: the server differs from the inventory "cutover" only in ways that ordinary client activity explains. In a
-// strict comparison, every item still exists, unchanged or in a newer version.
+// strict comparison, every item still exists, unchanged or in a newer version. The leader serves every mount that worked
+// before.
+import { isEntryOf } from "../../cluster/journal";
+import type { Facts, StepContext } from "../../run/step";
+import { withLeaderOnly } from "../../server/leaderOnly";
+import { podNames, readServerState } from "../../server/serverState";
 import { compareStep } from "../inventorySteps";
+import { requireWorkingLeader } from "../mountVerdict";
+import { handOver } from "./handOver";
 import { onlyBeforeLanding } from "./onlyBeforeLanding";
 
 declare module "../../cluster/stepFacts" {
@@ -11,4 +18,29 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-export const compareRestarted = onlyBeforeLanding(compareStep("compare-restarted"));
+const comparison = compareStep("compare-restarted");
+
+export const compareRestarted = onlyBeforeLanding<typeof comparison>({
+  ...comparison,
+  async act(ctx): Promise<Facts<"compare-restarted">> {
+    await repeatFailover(ctx);
+    return comparison.act(ctx);
+  },
+});
+
+/**
+ * Repeats the failover test if an earlier run of this step has found dead mounts on a server that no longer leads. The
+ * step would otherwise pass only because the leader has changed.
+ */
+async function repeatFailover(ctx: StepContext<"accepted">): Promise<void> {
+  const { deadOn, deadMounts = [] } =
+    (await ctx.journal.entries())
+      .filter(isEntryOf("compare-restarted", "refused"))
+      .findLast(({ observed }) => observed.deadOn !== undefined)?.observed ?? {};
+  if (deadMounts.every((id) => ctx.input.accepted?.includes(id))) return;
+  const pods = podNames((await readServerState(ctx)).statefulSet);
+  const asked = await requireWorkingLeader(ctx, pods);
+  if (asked.pod === deadOn || pods.length === 1) return;
+  ctx.log(`mounts were dead on ${deadOn}, which no longer leads, so the failover test is repeated`);
+  await withLeaderOnly(ctx, () => handOver(ctx, pods, asked));
+}

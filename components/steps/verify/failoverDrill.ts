@@ -1,19 +1,17 @@
 // Before: all nodes are voters, and there is one leader.
-// After: the leader has stepped down, another node has taken over within the timeout, and all nodes are still
-// voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
+// After: the leader has stepped down, another node has taken over within the timeout and serves every mount that worked
+// before, and all nodes are still voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
 // have had to unseal them, or an earlier release has done the cutover. With a single node, the test is skipped.
-import { kubectl } from "../../config/commands";
 import { raftPeers } from "../../openbao/openBaoStatus";
-import { untilCaughtUp } from "../../server/catchUp";
 import { withLeaderOnly } from "../../server/leaderOnly";
-import { stepDown } from "../../server/stepDown";
-import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
-import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
+import { Refused, type Facts, type Step, type Observation } from "../../run/step";
 import { leaderAfterElection, leaderPod } from "../../server/leader";
 import { readServerState, podNames } from "../../server/serverState";
 import { waitForUnsealedStatus } from "../../server/serverWaits";
 import { until } from "../../run/until";
 import { SKIPPED } from "../../run/stepEvents";
+import { requireWorkingLeader } from "../mountVerdict";
+import { handOver } from "./handOver";
 import { moveClientsToLeader } from "./moveClientsToLeader";
 
 declare module "../../cluster/stepFacts" {
@@ -35,13 +33,8 @@ declare module "../../cluster/stepFacts" {
 }
 
 const VOTERS_SECONDS = 60;
-/**
- * How often the leader is asked to step down. Raft may elect the same node again, for example if the others
- * lag behind or have just stepped down themselves.
- */
-const ATTEMPTS = 3;
 
-const READS = ["nextPodWaived", "nextStartWaived", "standbyReads"] as const;
+const READS = ["nextPodWaived", "nextStartWaived", "standbyReads", "accepted"] as const;
 
 export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover-drill">> = {
   id: "failover-drill",
@@ -70,9 +63,11 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
       );
       return {};
     }
+    // An earlier run may have left a follower as the leader, and a step-down would hide its dead mounts.
+    const asked = await requireWorkingLeader(ctx, pods);
     return withLeaderOnly(ctx, async () => {
       const restartedPods = await moveClientsToLeader(ctx);
-      return { ...(await handOver(ctx, pods)), restartedPods };
+      return { ...(await handOver(ctx, pods, asked)), restartedPods };
     });
   },
 
@@ -93,28 +88,3 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
     return { ...drill, voters, clusterId: [...ids][0] };
   },
 };
-
-async function handOver(ctx: StepContext, pods: readonly string[]): Promise<Facts<"failover-drill">> {
-  let reelected = "";
-  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-    await untilCaughtUp(ctx, pods);
-    const before = await leaderAfterElection(ctx, pods);
-    if (before === undefined) throw new Error("no pod reports that it is the active node");
-    const { leader: after, seconds } = await stepDown(ctx, pods, before);
-    if (after !== before) return { from: before, to: after, seconds, attempts: attempt };
-    reelected = after;
-    ctx.log(`${before} was asked to step down, but was elected leader again`);
-  }
-  const why = `the leader was asked to step down ${ATTEMPTS} times, but ${reelected} was elected again. If that node fails, it is possible that no other node takes over`;
-  const remedy = (await wasUnsealedTwice(ctx, reelected, 0))
-    ? [
-        `The log of ${reelected} says "vault is unsealed" twice: the server got the unseal key twice and cannot hand over its leadership. Restart it:`,
-        kubectl(["delete", "pod", reelected]),
-        "Wait until all nodes are unsealed.",
-      ]
-    : [
-        "The logs of the other nodes show why they were not elected:",
-        ...pods.filter((pod) => pod !== reelected).map((pod) => kubectl(["logs", pod])),
-      ];
-  throw new Refused(why, "F70", remedy);
-}

@@ -15,8 +15,7 @@ import {
 import type { Inventory } from "../../openbao/inventory/entries";
 import { isSecret, takeInventory } from "../../openbao/inventory/inventory";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
-import { deadMounts } from "../../openbao/deadMounts";
-import type { OpenBao } from "../../openbao/openBaoClient";
+import { workingMounts } from "../../openbao/deadMounts";
 import { listMounts, mountsOfCopy, type Mount } from "../../openbao/passiveEngines";
 import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import {
@@ -38,7 +37,6 @@ import { writeBackupFile, observeBackupFile } from "../localBackupFile";
 import { writeNames } from "../namesFile";
 import { amount, clean } from "../../text/text";
 import { docsPath, setConfig } from "../../config/commands";
-import type { Credential } from "../../openbao/keys/concealed";
 import { windowFor } from "../../openbao/inventory/readWindow";
 import { MESSAGE, NOTE } from "../../run/stepEvents";
 import { readStatefulSet } from "../../server/serverPods";
@@ -94,14 +92,17 @@ export async function saveVerifiedSnapshot(ctx: Context, image?: string): Promis
     await rename(fresh, draft);
     ctx.log(`the snapshot is in "${draft}" until an isolated test server has restored it`, [], NOTE);
     const hmacKey = await inventoryKey(kube, input.namespace);
-    const mounts = image === undefined ? [] : await workingMounts(ctx.bao(leader), token);
+    // A mount that already fails on the real server proves nothing about another image.
+    const real = ctx.bao(leader);
+    const mounts = image === undefined ? [] : await workingMounts(real, token, await listMounts(real, token));
     const copy = await runDrill(ctx, {
       snapshotFile: draft,
       leader,
       includedMounts: quiet,
       image,
       async read(bao) {
-        refuseDeadMounts(await deadMounts(bao, token, mounts));
+        const working = new Set(await workingMounts(bao, token, mounts));
+        refuseDeadMounts(mounts.filter((mount) => !working.has(mount)));
         const window = await windowFor(kube, input.namespace, bao.where);
         return takeInventory(bao, token, { hmacKey, window, before, addedByName: true });
       },
@@ -129,16 +130,6 @@ export async function saveVerifiedSnapshot(ctx: Context, image?: string): Promis
   );
   concludeComparison(ctx, facts, { basis: "in the snapshot" });
   return facts;
-}
-
-/**
- * Returns the mounts that work on the real server. A mount that already fails there proves nothing about
- * another image.
- */
-async function workingMounts(bao: OpenBao, token: Credential): Promise<Mount[]> {
-  const mounts = await listMounts(bao, token);
-  const dead = await deadMounts(bao, token, mounts);
-  return mounts.filter((mount) => !dead.includes(mount));
 }
 
 /**

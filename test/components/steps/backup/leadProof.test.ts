@@ -4,12 +4,14 @@ import { parse } from "yaml";
 import { partsOf, type Snippet } from "../../../../components/config/remedy";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
+import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import type { AnyContext, Refused } from "../../../../components/run/step";
 import { trial } from "../../../../components/steps/backup/trial";
 import { served } from "../../../support/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { trialJobs } from "../../../support/fakes/trialJobs";
+import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 import { printed } from "../../../support/printed";
 import { refuses } from "../../../support/refuses";
@@ -44,12 +46,22 @@ interface Installation {
   readonly lacks?: RegExp;
   /** The servers on which the mount shelf/ is dead. @default none */
   readonly deadOn?: readonly string[];
+  /** What the mount answers there. @default that its plugin is missing */
+  readonly failure?: OpenBaoReply;
 }
 
 const testsOf = ({ spec }: V1Job): string[] =>
   (spec?.template.metadata?.annotations?.["openbao-raft-migration/tests"] ?? "").split("\n").slice(0, -1);
 
-async function installed({ api = {}, config = "", server, pod, lacks, deadOn = [] }: Installation) {
+async function installed({
+  api = {},
+  config = "",
+  server,
+  pod,
+  lacks,
+  deadOn = [],
+  failure = OPENBAO_2_7.mountWithoutPlugin,
+}: Installation) {
   const fixture = await new StepFixture("trial").serverConfig(STORAGE + config).provenKey();
   const { kube } = fixture;
   const volumeMounts = [DATA, { name: "audit", mountPath: "/openbao/audit" }, PLUGINS];
@@ -75,7 +87,8 @@ async function installed({ api = {}, config = "", server, pod, lacks, deadOn = [
     { bao: (name) => (name === "trial" ? copy() : served(fixture.context, new ModelOpenBao(content))(name)) },
     ({ pod: name, path }) => {
       if (path === "/v1/sys/seal") unseals.push(name);
-      return path.endsWith("?help=1") ? { status: deadOn.includes(name) ? 404 : 200, body: {} } : undefined;
+      if (!path.endsWith("?help=1")) return undefined;
+      return deadOn.includes(name) ? failure : { status: 200, body: {} };
     },
   );
   const run = (input: Partial<AnyContext["input"]> = {}) =>
@@ -188,6 +201,13 @@ describe("the trial migration and the plugins (I52)", () => {
       "extraInitContainers"
     ]!;
     assert.deepEqual(init?.command?.slice(-3), ["/plugins/shelf", SUM, "URL"]);
+  });
+
+  it("only warns if the mount gives the test server no clear answer", async () => {
+    const failure = { status: 500, body: { errors: ["internal error"] } };
+    const { run, said } = await installed({ ...COPIED, failure });
+    await run();
+    assert.match(said(), /not proven .* gave no clear answer/);
   });
 
   for (const deadOn of [[], ["trial", "openbao-0"]])
