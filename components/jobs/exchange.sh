@@ -57,14 +57,19 @@ install_new_entries() {
   rmdir "$OLD/$1" 2> /dev/null || true
 }
 
-# Moves the path $1 below $OLD back to the volume if it is the user's. For a folder, it does so with everything in it.
+# Moves the user's file $1 from $OLD back to the volume. A failure, as in a folder of another user, must not keep OpenBao down.
+return_file() {
+  put_in_place "$1" 2> /dev/null || echo "A file that is not a storage entry could not be moved back, and stays in $OLD."
+}
+
+# Calls return_file for the path $1 unless it is an entry. For a folder, it does so with everything in it.
 return_unless_entry() {
   if [ -L "$1" ]; then
-    put_in_place "$1"
+    return_file "$1"
   elif [ -d "$1" ]; then
-    case ${1##*/} in *..*) put_in_place "$1" ;; *) for_each_child "$1" return_unless_entry ;; esac
+    case ${1##*/} in *..*) return_file "$1" ;; *) for_each_child "$1" return_unless_entry ;; esac
   else
-    case ${1##*/} in _*..* | [!_]*) put_in_place "$1" ;; *) [ -f "$1" ] || put_in_place "$1" ;; esac
+    case ${1##*/} in _*..* | [!_]*) return_file "$1" ;; *) [ -f "$1" ] || return_file "$1" ;; esac
   fi
 }
 
@@ -73,7 +78,7 @@ return_unless_entry() {
 return_users_files() {
   # An earlier release moved the whole folder aside.
   (cd "$OLD" && split_children "$1")
-  while IFS= read -r path; do ! exists "$OLD/${path%/}" || put_in_place "$OLD/${path%/}"; done < "$WORK/other.children"
+  while IFS= read -r path; do ! exists "$OLD/${path%/}" || return_file "$OLD/${path%/}"; done < "$WORK/other.children"
   [ "$(cd "$OLD/$1" && find_between_entries 2> /dev/null | wc -l)" -eq 0 ] || return_unless_entry "$OLD/$1"
 }
 

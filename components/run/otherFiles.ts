@@ -14,11 +14,17 @@ export type OtherFiles = Partial<
   Record<"data" | "audit", { readonly count: number; readonly first: readonly OtherFile[] }>
 >;
 
+const BEFORE_NAMES: Readonly<Record<OtherFile["kind"], string>> = {
+  copy: "a copy of the file storage, or of a part of it, in ",
+  mixed: "some files in ",
+  other: "",
+};
+
 /** Returns a few lines about the other files, or none if there are no such files. */
 export function otherFileLines(files: OtherFiles | undefined, columns?: number): string[] {
   const items = Object.entries(files ?? {}).flatMap(([volume, { count, first }]) => {
     const more = count > first.length ? [`and ${count - first.length} more`] : [];
-    const text = `${clean(volume)} volume: ${[...first.map(describe), ...more].join(", ")}`;
+    const text = `${clean(volume)} volume: ${[...describe(first), ...more].join("; ")}`;
     return prose(text, "    ", columns).map((line, index) =>
       index === 0 ? `  - ${line.trimStart()}` : line,
     );
@@ -29,8 +35,9 @@ export function otherFileLines(files: OtherFiles | undefined, columns?: number):
   return items.length === 0 ? [] : [...prose(title, "", columns), ...items];
 }
 
-function describe({ name, kind }: OtherFile): string {
-  const quoted = `"${clean(name)}"`;
-  if (kind === "copy") return `${quoted} (holds a copy of a file storage, or of a part of one)`;
-  return kind === "mixed" ? `some files in ${quoted}` : quoted;
+function describe(files: readonly OtherFile[]): string[] {
+  return Object.entries(BEFORE_NAMES).flatMap(([kind, words]) => {
+    const names = files.filter((file) => file.kind === kind).map(({ name }) => `"${clean(name)}"`);
+    return names.length === 0 ? [] : [words + names.join(", ")];
+  });
 }
