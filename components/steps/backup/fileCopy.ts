@@ -4,8 +4,8 @@
 // counts and sizes. It also has the top-level names of the user's own files on the server's volumes.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { at, textAt } from "../../cluster/fields";
 import { ownVolumes } from "../../openbao/config/volumePaths";
+import { readAuditLogs } from "../../openbao/neededFiles";
 import { otherFileLines, type OtherFiles } from "../../run/otherFiles";
 import { sharedVolumes } from "../auditVolumes";
 import { readServerState } from "../../server/serverState";
@@ -114,19 +114,12 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
 
 /** Returns the files that the server's audit devices write on its own volumes, each as VOLUME/PATH. */
 async function currentAuditLogs(ctx: StepContext, statefulSet: V1StatefulSet): Promise<string[]> {
-  let devices: unknown;
-  try {
-    const token = await ctx.token();
-    devices = at(
-      (await ctx.bao(`${ctx.input.release}-0`).request("GET", "/v1/sys/audit", { token })).body,
-      "data",
-    );
-  } catch {
-    // The backup does not depend on this. The logs are then listed with the other files.
-  }
-  const paths = Object.values(devices ?? {}).flatMap(
-    (device) => textAt(device, "options", "file_path") ?? [],
-  );
+  // The backup does not depend on this answer. Without it, the logs are listed with the other files.
+  const logs = await ctx
+    .token()
+    .then((token) => readAuditLogs(ctx.bao(`${ctx.input.release}-0`), token))
+    .catch(() => undefined);
+  const paths = (logs ?? []).map(({ path }) => path);
   return ownVolumes(statefulSet).flatMap(({ name, at: folder }) =>
     paths.map((path) => `${name}/${posix.relative(folder, path)}`).filter((log) => !/\/\.\.\/|\n/.test(log)),
   );

@@ -67,8 +67,8 @@ describe("step file-copy, with files that are not storage entries", () => {
       set.spec!.template.spec!.containers[0]!.volumeMounts = [{ name: "audit", mountPath: "/logs" }];
       fixture.kube.put(STATEFUL_SET, { ...set });
       const data = {
-        "a/": { options: { file_path: "/logs/a/audit.log" } },
-        "b/": { options: { file_path: "/tmp/b" } },
+        "a/": { type: "file", options: { file_path: "/logs/a/audit.log" } },
+        "b/": { type: "file", options: { file_path: "/tmp/b" } },
       };
       const bao = intercepted({ ...fixture.context }, ({ path }) =>
         path === "/v1/sys/audit" ? { status: 200, body: { data } } : undefined,
