@@ -190,7 +190,8 @@ export function logsOnVolume(
     `/openbao/${AUDIT}/`;
   const paths = [
     ...auditDevices(config).map((device) => device.file_path ?? ""),
-    ...enabled.map(({ path }) => path),
+    // A server neither creates a log with mode 0000 nor has to own it.
+    ...enabled.filter(({ mustExist }) => mustExist !== true).map(({ path }) => path),
   ];
   return [...new Set(paths.map((path) => normalize(path)))]
     .filter((path) => path.startsWith(top) && !path.includes("\n"))

@@ -1,6 +1,7 @@
 // Collects what the server needs beside its storage entries, and decides which pod the trial migration has to imitate.
 import type { V1Container, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
+import { withoutCopyContainer } from "../../cluster/copyContainer";
 import { serverContainer } from "../../cluster/serverContainer";
 import { placeOf } from "../../jobs/pathPlace";
 import { helperContainers } from "../../jobs/trialContainers";
@@ -52,7 +53,7 @@ export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promi
   const { release, replicas, ownFilesWaived } = ctx.input;
   const [bao, token] = [ctx.bao(`${release}-0`), await ctx.token()];
   const [set, pod, config, mounts, enabled] = await Promise.all([
-    readStatefulSet(ctx),
+    readStatefulSet(ctx).then(withoutCopyContainer),
     findPod(ctx, `${release}-0`),
     serverConfig(ctx),
     listMounts(bao, token),
