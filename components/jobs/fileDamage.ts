@@ -32,8 +32,9 @@ export function damagedFilesRemedy(release: string): readonly RemedyPart[] {
 }
 
 export const UNREADABLE_FILES: [text: string, hazard: string] = [
-  "the file storage has files or folders that the server's user cannot read, symbolic links in the place of its folders or entries, or a link or a name with two dots that has a line break in its path. " +
-    "The migration would miss entries, or stop during the outage. Check their owner and the disk, replace each such link with what it leads to, and remove such line breaks",
+  "the file storage has files or folders that the server's user cannot read, or symbolic links in the place of its folders or entries. " +
+    "The migration would miss those entries. Check their owner and the disk, and replace each such link with what it leads to. " +
+    'If a link or a name with ".." between the entries has a line break in its path, rename it',
   "F20",
 ];
 

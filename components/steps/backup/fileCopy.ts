@@ -7,6 +7,7 @@ import { posix } from "node:path";
 import { ownVolumes } from "../../openbao/config/volumePaths";
 import { readAuditLogs } from "../../openbao/neededFiles";
 import { otherFileLines, type OtherFiles } from "../../run/otherFiles";
+import { COLUMNS } from "../../text/prose";
 import { sharedVolumes } from "../auditVolumes";
 import { readServerState } from "../../server/serverState";
 import { MISSING_TOOL, throwUnlessSucceeded, MIGRATION_LOCK } from "../../jobs/jobResult";
@@ -44,6 +45,9 @@ declare module "../../cluster/stepFacts" {
     };
   }
 }
+
+/** The `stage` command indents the messages of a step by six columns, and would wrap longer lines again. */
+const MESSAGE_COLUMNS = COLUMNS - 6;
 
 export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
   id: "file-copy",
@@ -104,7 +108,7 @@ export const fileCopy: Step<"file-copy", [], Facts<"file-copy">> = {
         damagedFilesRemedy(ctx.input.release),
       );
     }
-    const lines = otherFileLines(facts.otherFiles);
+    const lines = otherFileLines(facts.otherFiles, MESSAGE_COLUMNS);
     if (lines.length > 0) ctx.log(lines.join("\n"));
     return facts;
   },
