@@ -4,7 +4,7 @@ import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
 import { FakeKube } from "../../support/fakes/fakeKube";
 
 describe("a rehearsal with the cluster's own Argo CD", () => {
-  it("refuses to take over somebody's Application of the same name", async () => {
+  it("refuses to take over an existing Application of the same name that no rehearsal created", async () => {
     const kube = new FakeKube()
       .put("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/applications.argoproj.io", {})
       .put(`${APPLICATIONS}/openbao`, {});

@@ -50,8 +50,8 @@ async function reviewed() {
   };
 }
 
-describe("the review of a migration with Argo CD", () => {
-  it("accepts a rollback without a commit, and a migration with one", async () => {
+describe("the rehearsal's claims about a migration with Argo CD", () => {
+  it("hold if the rollback needs no commit, the migration needs one, and automatic sync stays off until the merge", async () => {
     const run = await reviewed();
     await run.report(SYNC_POLICY, "Synced");
     await run.review.rolledBack();
@@ -62,7 +62,7 @@ describe("the review of a migration with Argo CD", () => {
     assert.deepEqual(await run.failed(), []);
   });
 
-  it("reports a further commit, an early resume, a changed sync policy and a replaced pod", async () => {
+  it("fail for an extra commit, automatic sync before the merge, a changed sync policy and a replaced server pod", async () => {
     const run = await reviewed();
     await run.push("main");
     await run.report(SYNC_POLICY, "OutOfSync");
@@ -81,7 +81,7 @@ describe("the review of a migration with Argo CD", () => {
     ]);
   });
 
-  it("stops if stage land has pushed no branch", async () => {
+  it("end the review with an error if stage land has pushed no branch to merge", async () => {
     const { review } = await reviewed();
     await assert.rejects(review.merge(WAITING), /stage land did not push branch openbao-raft/);
   });

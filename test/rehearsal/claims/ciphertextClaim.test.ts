@@ -8,14 +8,17 @@ import { baoSession } from "../../../rehearsal/source/baoSession";
 
 type Fields = Readonly<Record<string, string>>;
 
-/** The real client on a model of the transit engine, in which a malformed request can leave a key only in the cache. */
+/**
+ * Runs the real client against a model of the transit engine. In the model, a malformed request can leave a
+ * key only in the cache.
+ */
 class Transit {
   readonly stored = new Set<string>();
   readonly decrypted: string[] = [];
   /** Requests whose path contains this text fail, as they do during an election. */
   failing: string | undefined;
   isStandby = false;
-  /** Advances with each line of the log. */
+  /** The model's clock, which advances with each line of the log. */
   nowMs = 0;
   readonly client: Encrypter;
   private readonly cached = new Set<string>();
@@ -37,7 +40,7 @@ class Transit {
     );
   }
 
-  /** Lets the same server become the leader again, with one round of the client each time. */
+  /** Elects the same server again, which empties its cache. The client runs one round after each election. */
   async elect(times: number = 1): Promise<this> {
     for (let done = 0; done < times; done++) {
       this.term++;
@@ -99,8 +102,8 @@ async function assertClaim(claim: Promise<Claim>, holds: boolean, seen: RegExp):
   assert.equal((await claim).holds, holds);
 }
 
-describe("the claim about the client's ciphertexts", () => {
-  it("holds without a cache, and each leader has decrypted all earlier ciphertexts", async () => {
+describe("the rehearsal's claim that the client's transit ciphertexts can still be decrypted", () => {
+  it("holds if the server has no key cache, and each new leader has decrypted all earlier ciphertexts", async () => {
     const transit = new Transit();
     await transit.client.runRound();
     await transit.elect(2);
@@ -112,7 +115,7 @@ describe("the claim about the client's ciphertexts", () => {
     );
   });
 
-  it("fails with a cache under each leader, also the last, but only if the client provokes the loss", async () => {
+  it("fails if the client's malformed requests leave keys only in a leader's cache, and holds if the client sends no such requests", async () => {
     await assertClaim(
       (await new Transit(true).elect(3)).claim(),
       false,
@@ -122,7 +125,7 @@ describe("the claim about the client's ciphertexts", () => {
     await assertClaim((await new Transit(true, false).elect(3)).claim(), true, /; 0 followed/);
   });
 
-  it("fails for a key that only one leader lacked, and for one that is lost after the client has ended", async () => {
+  it("counts a key as lost if only one leader lacked it, or if it disappears after the client has ended", async () => {
     const transit = await new Transit().elect();
     transit.stored.clear();
     await transit.elect();
@@ -130,7 +133,7 @@ describe("the claim about the client's ciphertexts", () => {
     await assertClaim(transit.claim(), false, /2 lost/);
   });
 
-  it("exempts only the keys of a discarded store, and only once that store is out of use", async () => {
+  it("exempts a lost key only if it was created in a store that was discarded, and only after that store went out of use", async () => {
     const transit = await new Transit().elect();
     const fromMs = transit.nowMs;
     const discarded = { fromMs, toMs: (await transit.elect()).nowMs };
@@ -142,7 +145,7 @@ describe("the claim about the client's ciphertexts", () => {
     await assertClaim(transit.claim({ discarded }), false, /1 lost/);
   });
 
-  it("holds after the client has reached a standby, and after other errors than a missing key", async () => {
+  it("still holds if the client has reached a standby, or got errors other than a missing key", async () => {
     const transit = await new Transit().elect();
     Object.assign(transit, { isStandby: true, failing: "transit" });
     await transit.elect(2);
@@ -151,7 +154,7 @@ describe("the claim about the client's ciphertexts", () => {
     await assertClaim(transit.claim(), true, /of 2 Raft leaders, 2 encrypted and 2 were asked/);
   });
 
-  it("fails without ciphertexts, without a change of leader, and if the client has stopped encrypting", async () => {
+  it("fails if the client encrypted nothing, if the leader never changed, or if the client has stopped encrypting", async () => {
     const transit = new Transit();
     await assertClaim(transit.claim(), false, /encrypted nothing/);
     await assertClaim((await transit.elect()).claim(), false, /at least 2 Raft leaders/);
@@ -160,7 +163,7 @@ describe("the claim about the client's ciphertexts", () => {
   });
 
   for (const failing of ["encrypt", "decrypt"])
-    it(`fails if a leader did not ${failing}, unless it was soon replaced`, async () => {
+    it(`fails if every ${failing} request failed under one leader, unless that leader was soon replaced`, async () => {
       for (const isBrief of [true, false]) {
         const transit = await new Transit().elect();
         transit.failing = failing;

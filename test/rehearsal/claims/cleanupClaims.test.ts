@@ -14,7 +14,7 @@ function holding(names: readonly string[], facts: Readonly<Record<string, unknow
 }
 
 describe("the rehearsal of stage cleanup (hazard F38)", () => {
-  it("asks for it after stage land, by the volume's name", async () => {
+  it("runs last, after stage land, and names the data volume in its config", async () => {
     const asked: unknown[] = [];
     const stack = {
       select: (stage: string, more = {}) => Promise.resolve(void asked.push([stage, more])),
@@ -30,21 +30,21 @@ describe("the rehearsal of stage cleanup (hazard F38)", () => {
     assert.equal(runs.at(-1)?.name, "cleanup");
   });
 
-  it("holds only where the file storage is gone and Raft's files are there", () => {
+  it("passes only if the file storage's folders are gone and Raft's files are still there", () => {
     const done = { removed: 3, kept: 0 };
     assert.deepEqual(holding(["raft", "vault.db", ".openbao-raft-migration"], done), [true, true]);
     assert.deepEqual(holding(["raft", "vault.db", "core"], done), [false, true]);
     assert.deepEqual(holding(["vault.db"], done), [false, true]);
   });
 
-  it("does not take a step that removed nothing, or left some of it, for done", () => {
+  it("fails if the cleanup step removed nothing, or kept a part of the file storage", () => {
     const names = ["raft", "vault.db"];
     assert.deepEqual(holding(names, {}), [true, false]);
     assert.deepEqual(holding(names, { removed: 0, kept: 0 }), [true, false]);
     assert.deepEqual(holding(names, { removed: 3, kept: 1 }), [true, false]);
   });
 
-  it("lets a killed run's successor find nothing left to remove, and nothing kept either (F1)", () => {
+  it("accepts that a run after a killed run removes nothing, as long as it keeps no file storage either (F1)", () => {
     const again = (facts: object) =>
       judgeCleanup(["raft", "vault.db"], { ...facts }, 2).map(({ holds }) => holds);
     assert.deepEqual(again({ removed: 0, kept: 0 }), [true, true]);
@@ -52,7 +52,7 @@ describe("the rehearsal of stage cleanup (hazard F38)", () => {
     assert.deepEqual(again({}), [true, false]);
   });
 
-  it("is refused where there is no file storage to remove, or no folder to look into", () => {
+  it("is enabled by --cleanup, which is refused together with --carry none or --context", () => {
     assert.equal(parseOptions(["--cleanup"]).cleanup, true);
     assert.throws(() => parseOptions(["--cleanup", "--carry", "none"]), /--cleanup with --carry none/);
     assert.throws(() => parseOptions(["--cleanup", "--context", "kind"]), /--cleanup .* and --context/);

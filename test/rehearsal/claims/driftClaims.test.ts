@@ -6,7 +6,7 @@ import { RELEASE } from "../../support/fixtures/stepContext";
 const HELD = [true, true, true, true, true];
 const JOURNAL = "/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal";
 
-describe("the rehearsal's claims on zero drift, seen by other ways than the program's (I39)", () => {
+describe("the rehearsal's independent claims that nothing has drifted after stage land (I39)", () => {
   let view: DriftView;
   let fixture: LandedFixture;
 
@@ -22,11 +22,11 @@ describe("the rehearsal's claims on zero drift, seen by other ways than the prog
   const held = (change: Partial<DriftView>) => driftClaims({ ...view, ...change }).map(({ holds }) => holds);
   const failing = (change: Partial<DriftView>) => held(change).findIndex((holds) => !holds);
 
-  it("hold for what landed: Git's values, Helm's record, chart, objects, pods, and the program's own proof", () => {
+  it("all hold if Git's values, Helm's record, the chart, the objects, the pods and the program's own proof agree", () => {
     assert.deepEqual(held({}), HELD, JSON.stringify(driftClaims(view)));
   });
 
-  it("fail for a value that is otherwise in Git, in the HelmRelease or in Helm's record, and show no value (I1)", () => {
+  it("fail if a value differs in Git, in the HelmRelease or in Helm's record, and name its key but not its value (I1)", () => {
     const other = { ...view.landed, more: CANARY };
     for (const change of [
       { landed: other },
@@ -40,31 +40,31 @@ describe("the rehearsal's claims on zero drift, seen by other ways than the prog
     }
   });
 
-  it("compare only what the move changed where nobody applies the file, and Helm's record whole", () => {
+  it("ignore unrelated values in a Git file that nothing applies, but still compare the migration's values and Helm's whole record", () => {
     assert.equal(failing({ applied: false, landed: { ...view.landed, more: 1 } }), -1);
     assert.equal(failing({ applied: false, landed: { server: { standalone: { enabled: true } } } }), 0);
     assert.equal(failing({ applied: false, stored: { ...view.stored, config: {} } }), 0);
   });
 
-  it("fail for another chart or revision than before and than Flux says (I39)", () => {
+  it("fail if the chart version has changed, or if Flux reports another revision than Helm (I39)", () => {
     const metadata = { name: "openbao", version: "0.30.0" };
     assert.equal(failing({ stored: { ...view.stored, chart: { metadata } } }), 1);
     assert.equal(failing({ history: { ...view.history, version: 7 } }), 1);
   });
 
-  it("fail for an object that a dry run would change, and for none at all", () => {
+  it("fail if a dry run would change an object, or if no object was compared", () => {
     assert.equal(failing({ drifted: ["StatefulSet/openbao/openbao changed"] }), 2);
     assert.equal(failing({ objects: 0 }), 2);
   });
 
-  it("fail for a pod that was restarted, is new or is gone (I39)", () => {
+  it("fail if a pod was restarted, added or removed (I39)", () => {
     assert.equal(failing({ pods: { ...view.pods, "openbao-1": "uid-1/1" } }), 3);
     assert.equal(failing({ pods: { ...view.pods, "openbao-3": "uid-3/0" } }), 3);
     const { "openbao-2": _gone, ...others } = view.pods;
     assert.equal(failing({ pods: others }), 3);
   });
 
-  it("fail without the program's own proof, and for one of another revision or of restarted pods (I39)", () => {
+  it("fail if the journal has no proof by step zero-drift, or if that proof names another revision or restarted pods (I39)", () => {
     const without = view.journal.filter(({ step }) => step !== "zero-drift");
     assert.equal(failing({ journal: without }), 4);
     for (const observed of [
@@ -76,7 +76,7 @@ describe("the rehearsal's claims on zero drift, seen by other ways than the prog
     }
   });
 
-  it("read the newest revision alone, and say when Helm knows no release", async () => {
+  it("are based on Helm's newest revision only, and end with an error if Helm knows no release", async () => {
     const helm = await LandedFixture.make(false);
     helm.helm({ revision: 9, manifest: "" });
     const { checkout } = helm.fixture.context.input.git!;

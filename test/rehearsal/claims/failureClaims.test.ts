@@ -16,7 +16,10 @@ function write(client: string, startMs: number, endMs: number, code: number): At
   return { op: "write", client, sequence: startMs, try: 1, startMs, endMs, ok: code === 200, code };
 }
 
-/** A failure from 0 s to 90 s, near whose end each client has a write acknowledged. */
+/**
+ * Returns the observation of a failure that lasts from 0 s to 90 s. Each client gets a write acknowledged
+ * near its end.
+ */
 function observed(...attempts: Attempt[]): ObservedFailure {
   const clients = [
     { name: "main", address: "" },
@@ -36,26 +39,26 @@ function observed(...attempts: Attempt[]): ObservedFailure {
   };
 }
 
-describe("the claims about a failed server", () => {
-  it("allow a slow request for a follower, but no failed request", () => {
+describe("the rehearsal's claims about clients while one server has failed", () => {
+  it("allow a slow request while a follower is sealed, but no failed request", () => {
     assert.equal(requestsClaim(SEALED, observed(write("ui", 5, 1200, 200))).holds, true);
     const { holds, seen } = requestsClaim(SEALED, { ...observed(write("ui", 5, 1200, 503)), sinceMs: 9000 });
     assert.equal(holds, false);
     assert.match(seen, /^1 of 3 requests failed, the last after 1\.2 s; main: 0 failed, .*; ui: 1 failed, /);
   });
 
-  it("date a failed request by its end, and allow exactly 10 s after a kill", () => {
+  it("allow a failed request only if it ends at most 10 s after the leader was killed", () => {
     assert.equal(requestsClaim(KILLED, observed(write("ui", 100, 10_000, 500))).holds, true);
     assert.equal(requestsClaim(KILLED, observed(write("ui", 100, 10_001, 500))).holds, false);
   });
 
-  it("limit the start of a failed request on a new connection, if the server hangs", () => {
+  it("allow a failed request on a new connection only if it starts at most 10 s after a frozen leader was noticed", () => {
     const holdsFor = (startMs: number): boolean =>
       requestsClaim(FROZEN, { ...observed(write("new", startMs, 85_000, 500)), sinceMs: 12_000 }).holds;
     assert.deepEqual([holdsFor(22_000), holdsFor(22_001)], [true, false]);
   });
 
-  it("show how long connected clients were stuck, and require that the undo frees each of them", () => {
+  it("report how long connected clients were stuck on a frozen leader, and require that all are served within 30 s of its recovery", () => {
     const stuck = [write("ui", 0, 5, 200), write("ui", 100, 60_100, 500), write("main", 91_000, 91_005, 200)];
     const freedAt = (ms: number) => freedClaims(FROZEN, observed(...stuck, write("ui", 85_000, ms, 200)))[0]!;
     assert.deepEqual([freedAt(120_000).holds, freedAt(120_001).holds], [true, false]);
@@ -67,10 +70,10 @@ describe("the claims about a failed server", () => {
     assert.deepEqual(freedClaims(KILLED, observed()), []);
   });
 
-  it("do not hold if a Service answered only after the repair", () =>
+  it("fail if a Service answered only after the killed leader was repaired", () =>
     assert.equal(requestsClaim(KILLED, { ...observed(), undoneMs: 70_000 }).holds, false));
 
-  it("fail the rehearsal for a lost write, and for a Service that routes to the sealed server", () => {
+  it("fail the rehearsal if a write is lost, or if a Service routes to the sealed server", () => {
     const acknowledged = { checked: 2, lost: [100], wrong: [] };
     assert.equal(resultOf(keptWritesClaim(KILLED, observed())), "holds");
     assert.equal(resultOf(keptWritesClaim(KILLED, { ...observed(), acknowledged })), "FAILS");

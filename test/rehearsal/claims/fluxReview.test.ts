@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { JournalEntry } from "../../../components/cluster/journal";
 import { ranSincePause } from "../../../rehearsal/claims/fluxReview";
 
-describe("the claim that the parent ran while its child was paused", () => {
+describe("the rehearsal's claim that Flux's parent Kustomization reconciled while its child was paused", () => {
   const entry = (step: string, kind: JournalEntry["beat"], time: string): JournalEntry =>
     ({ step, beat: kind, time, observed: {} }) as unknown as JournalEntry;
   const journal = [
@@ -10,12 +10,12 @@ describe("the claim that the parent ran while its child was paused", () => {
     entry("pause", "done", "2026-11-24T10:00:05Z"),
   ];
 
-  it("does not hold by a run of before the pause", () => {
+  it("holds only if the parent reconciled after step pause had finished", () => {
     assert.equal(ranSincePause("2026-11-24T10:00:04Z", journal).holds, false);
     assert.equal(ranSincePause("2026-11-24T10:00:40Z", journal).holds, true);
   });
 
-  it("does not hold where one of the times is not known", () => {
+  it("fails if the time of the reconciliation or of the pause is unknown", () => {
     assert.equal(ranSincePause(undefined, journal).holds, false);
     assert.equal(ranSincePause("2026-11-24T10:00:40Z", []).holds, false);
   });

@@ -9,7 +9,10 @@ import { ROOT_ISSUER } from "../../../rehearsal/source/identityTokens";
 const CONFIGURED = `${ROOT_ISSUER}/v1/identity/oidc`;
 const POD_ADDRESS = "http://10.0.0.7:8200/v1/identity/oidc";
 
-/** The real client on a model of OpenBao, which accepts a token if it names the current issuer. */
+/**
+ * Runs the real client against a model of OpenBao, which accepts a token if the token names the current
+ * issuer.
+ */
 class Migration {
   /** The client's log. */
   readonly lines: string[] = [];
@@ -18,7 +21,7 @@ class Migration {
   private readonly journal: JournalEntry[] = [];
   private readonly client: IdentityTokenHolder;
   private issuer = CONFIGURED;
-  /** 0 stands for file storage. */
+  /** The Raft term of the current leader. It is 0 on file storage. */
   private term = 0;
   private terms = 0;
   private isFailing = false;
@@ -102,29 +105,37 @@ type Case = readonly [title: string, events: string, seen: RegExp];
 
 const HOLDS: readonly Case[] = [
   [
-    "after a gap in the cutover, and says how long it was",
+    "if the token is rejected only between the cutover's unseal and the issuer's restoration, and reports for how long",
     `check ${CUTOVER} elect check`,
     /^3 checks passed, 2 of them under 2 Raft leaders; the client ran during the cutover; rejected for 0\.7 s after the unseal of the cutover$/,
   ],
-  ["if the client has missed the gap", "check elect unseal-0 restore-issuer check", /rejected for 0\.0 s/],
   [
-    "after a killed run, whose successor finds the issuer restored",
+    "if the client made no check between the unseal and the issuer's restoration",
+    "check elect unseal-0 restore-issuer check",
+    /rejected for 0\.0 s/,
+  ],
+  [
+    "if the token is rejected during a killed run, and the next run finds the issuer restored",
     "check elect lose check busy check unseal-0:found write restore-issuer:found check",
     /rejected for 6\.7 s/,
   ],
   [
-    "after a rollback that keeps the writes, and a second cutover",
+    "if the token is rejected briefly in a cutover, in a rollback that keeps the writes, and in a second cutover",
     `check ${CUTOVER} rollback-trial ${ROLLBACK} rollback-unseal:found ${CUTOVER}`,
     /the cutover, then the rollback, then the cutover; .* the cutover; rejected for 0\.4 s .* the rollback; .* the cutover$/,
   ],
   [
-    "after a rollback that discards the writes",
+    "if the token is accepted after a rollback that discards the writes",
     `check ${CUTOVER} files rollback-unseal check`,
     /then the rollback/,
   ],
-  ["for a source on Raft, without a gap", "elect check elect unseal-0 check", /during the cutover$/],
   [
-    "after failed requests, and a leader that was soon replaced",
+    "if the source is already on Raft and the token is never rejected",
+    "elect check elect unseal-0 check",
+    /during the cutover$/,
+  ],
+  [
+    "if validation requests failed only under a leader that was soon replaced",
     "elect check fail elect check recover elect check",
     /^2 checks/,
   ],
@@ -132,69 +143,81 @@ const HOLDS: readonly Case[] = [
 
 const FAILS: readonly Case[] = [
   [
-    "if the issuer is lost for good",
+    "if the configured issuer is never restored after the cutover",
     "check elect lose unseal-0 check check",
     /2 checks failed .* rejected 2 times, and new tokens named http:\/\/10\.0\.0\.7.*; no check passed after the cutover$/,
   ],
   [
-    "for a gap that no step has ended",
+    "if the token was rejected and step restore-issuer never finished",
     "check elect lose unseal-0 check restore-issuer:act write check",
     /1 checks failed/,
   ],
   [
-    "for a rejection after the step",
+    "if the token is rejected after step restore-issuer has finished",
     "check elect lose unseal-0 restore-issuer check write check",
     /1 checks failed/,
   ],
-  ["for a rejection before the stop", `check lose check write ${CUTOVER}`, /1 checks failed/],
   [
-    "for a rejection that follows a valid check, even before the step has ended",
+    "if the token is rejected before the source is stopped",
+    `check lose check write ${CUTOVER}`,
+    /1 checks failed/,
+  ],
+  [
+    "if the token is rejected after it was accepted on Raft, even before step restore-issuer has finished",
     "check elect unseal-0 check lose check write restore-issuer check",
     /1 checks failed/,
   ],
   [
-    "for a rejection under a later leader",
+    "if the token is rejected under a later leader, after the cutover",
     `check ${CUTOVER} elect lose check write check`,
     /1 checks failed/,
   ],
-  ["for a gap after a rollback that discards the writes", `check ${CUTOVER} ${ROLLBACK}`, /1 checks failed/],
   [
-    "for a gap of a source on Raft",
+    "if the token is rejected after a rollback that discards the writes",
+    `check ${CUTOVER} ${ROLLBACK}`,
+    /1 checks failed/,
+  ],
+  [
+    "if the token is rejected during the cutover of a source that is already on Raft",
     "elect check elect lose unseal-0 check write restore-issuer check",
     /1 checks failed/,
   ],
   [
-    "if even the first token names another issuer",
+    "if even the first token names another issuer than the configured one",
     "lose check",
     /rejected 0 times, and new tokens named http:/,
   ],
-  ["without any check", "fail check", /never had a token validated/],
-  ["if the client got its token too late", "elect unseal-0 check", /no token before the cutover/],
+  ["if the client never had a token validated", "fail check", /never had a token validated/],
   [
-    "without a check after a rollback",
+    "if the client got its token only after the cutover had begun",
+    "elect unseal-0 check",
+    /no token before the cutover/,
+  ],
+  [
+    "if no validation passed after a rollback",
     `check ${CUTOVER} rollback-one-node`,
     /no check passed after the rollback/,
   ],
   [
-    "without a check between a rollback and the next cutover",
+    "if no validation passed between a rollback and the next cutover",
     "check rollback-unseal elect unseal-0 check",
     /no check passed after the rollback/,
   ],
   [
-    "if a busy leader was not asked",
+    "if a leader served many writes but never validated the token",
     "elect check fail elect check busy recover elect check",
     /since 2 was not tested/,
   ],
 ];
 
-describe("the claim about the client's identity token", () => {
+describe("the rehearsal's claim that the client's identity token stays valid", () => {
   for (const [title, events, seen] of HOLDS)
     it(`holds ${title}`, async () => (await new Migration().play(events)).assertClaim(true, seen));
 
   for (const [title, events, seen] of FAILS)
     it(`fails ${title}`, async () => (await new Migration().play(events)).assertClaim(false, seen));
 
-  it("rests on a client that validates only its first token, and logs no token", async () => {
+  it("is based on a client that validates only its first token, and logs no token", async () => {
     const { issued, validated, lines } = await new Migration().play(`check ${CUTOVER}`);
     assert.deepEqual([issued.length, [...validated]], [4, [issued[0]]]);
     assert.doesNotMatch(lines.join(), /header|signature/);

@@ -26,19 +26,19 @@ const LANDED = replicaFloorEdit(FLOOR, { ...place, file: REPLICA_FLOOR_FILE });
 const held = (policy: object, kustomization: string, floor: string) =>
   judgeLandedPolicies(live, stringify(policy), kustomization, floor).map(({ holds }) => holds);
 
-describe("the rehearsal's claims on what landed beside the release (F69)", () => {
-  it("hold for the policy that runs, listed, and the floor without OpenBao", () => {
+describe("the rehearsal's claims about the policies that stage land commits beside the release (F69)", () => {
+  it("hold if the committed NetworkPolicy equals the live one and is listed, and the minimum-replicas policy no longer exempts OpenBao", () => {
     assert.deepEqual(held(live, LISTED, LANDED), [true, true]);
   });
 
-  it("fail for other rules, for a file that no kustomization lists, and for the exemption as it was", () => {
+  it("fail if the NetworkPolicy's rules differ, if no kustomization lists its file, or if the minimum-replicas policy still exempts OpenBao", () => {
     assert.deepEqual(held(networkPolicyObject(place, ["Ingress"]), LISTED, FLOOR), [false, false]);
     assert.deepEqual(held(live, "resources: []\n", ""), [false, false]);
     assert.deepEqual(judgeLandedPolicies(undefined, "", "", LANDED)[0]!.holds, false);
   });
 });
 
-describe("the rehearsal's claim about the other cluster", () => {
+describe("the rehearsal's claim that stage land changes no file of another cluster in the same repository", () => {
   async function claimAfterCommitsTo(...files: string[]) {
     const [checkout, git] = [tempFolder("platform"), gitAs("Operator")];
     await makePlatformCheckout(checkout, {}, "prod and local");
@@ -54,7 +54,7 @@ describe("the rehearsal's claim about the other cluster", () => {
     assert.equal((await claimAfterCommitsTo(OVERLAY_FILES.patch)).holds, true);
   });
 
-  it("fails and names the file if the base has changed", async () => {
+  it("fails and names the file if the shared base has changed", async () => {
     const { holds, seen } = await claimAfterCommitsTo(HELM_RELEASE_FILE, OVERLAY_FILES.patch);
     assert.deepEqual([holds, seen], [false, `2 files changed; the cluster local reads ${HELM_RELEASE_FILE}`]);
   });

@@ -27,7 +27,7 @@ function peer(ordinal: number, leader: boolean, voter = true): Outcome["peers"][
   return { nodeId: `openbao-${ordinal}`, address: `openbao-${ordinal}:8201`, leader, voter };
 }
 
-/** What a move that has ended well leaves. */
+/** The outcome of a successful migration. */
 const WELL: Outcome = {
   peers: [peer(0, true), peer(1, false), peer(2, false)],
   clusterIds: ["source", "source", "source"],
@@ -44,7 +44,7 @@ const WELL: Outcome = {
   ],
 };
 
-/** The claims that do not hold. */
+/** Returns the claims that do not hold. */
 function broken(
   outcome: Partial<Outcome>,
   noChange = true,
@@ -55,63 +55,63 @@ function broken(
     .map(({ claim }) => claim);
 }
 
-describe("what a rehearsal and each run of a fault campaign are held against", () => {
-  it("holds for a move that has ended well", () => assert.deepEqual(broken({}), []));
+describe("the final verification of a rehearsal or of a fault campaign's run", () => {
+  it("passes for a successful migration", () => assert.deepEqual(broken({}), []));
 
   const others = WELL.journal.filter(({ step }) => step !== "compare-restarted");
   const cases: readonly [title: string, claim: string, outcome: Partial<Outcome>, noChange?: boolean][] = [
     [
-      "an acknowledged write that is gone (F47, F70)",
+      "an acknowledged write is missing (F47, F70)",
       "every acknowledged write is readable",
       { acknowledged: { checked: 9, lost: [4], wrong: [] } },
     ],
     [
-      "an acknowledged write with another value (F47, F70)",
+      "an acknowledged write has another value (F47, F70)",
       "every acknowledged write is readable",
       { acknowledged: { checked: 9, lost: [], wrong: [4] } },
     ],
     [
-      "a client that wrote nothing, which proves nothing",
+      "the client wrote nothing, because that proves nothing",
       "every acknowledged write is readable",
       { acknowledged: { checked: 0, lost: [], wrong: [] } },
     ],
     [
-      "no read through a standby since the last restart, which proves nothing",
+      "no read went through a standby after the last restart, because that proves nothing",
       "every read showed the write that was acknowledged before it",
       { journal: [...WELL.journal, { ...done("restart-nodes", {}), time: "2026-11-24T08:31:00.000Z" }] },
     ],
     [
-      "two leaders after a partition (F47)",
+      "there are two leaders, as after a network partition (F47)",
       "three voters and one leader",
       { peers: [peer(0, true), peer(1, true), peer(2, false)] },
     ],
     [
-      "a follower that was lost in its join and has no vote (F42, F48)",
+      "a follower is not a voter, as after an interrupted join (F42, F48)",
       "three voters and one leader",
       { peers: [peer(0, true), peer(1, false), peer(2, false, false)] },
     ],
     [
-      "a server of another version than the one that was rehearsed",
+      "a server runs another OpenBao version than the evidence names",
       "each server runs the OpenBao version that the rehearsal's evidence names",
       { versions: ["2.4.0", "2.4.0", "2.6.2"] },
     ],
     [
-      "a node in a cluster of its own (F51)",
+      "one node has another cluster id than the source (F51)",
       "every node has the cluster id of the source server",
       { clusterIds: ["source", "source", "other"] },
     ],
     [
-      "a whole cluster that is not the source's (F51, F57)",
+      "all nodes have another cluster id than the source (F51, F57)",
       "every node has the cluster id of the source server",
       { clusterIds: ["other", "other", "other"] },
     ],
     [
-      "content that the clients did not write, and that is gone (F40, F42)",
+      "content that was generated before the migration is missing (F40, F42)",
       "the generated content is all there (checked by the rehearsal itself)",
       { contentDifferences: ["secret/a is gone"] },
     ],
     [
-      "an item that the program's own comparison has lost",
+      "the program's own comparison reports a lost item",
       "no item of the content inventory is lost or has gone back to an older version",
       {
         journal: [
@@ -121,12 +121,12 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       },
     ],
     [
-      "an entry that was not carried over (F16, F18)",
+      "a storage entry was not copied to Raft (F16, F18)",
       "the Raft store equals the file storage, entry by entry",
       { journal: [...WELL.journal, done("carry", { entries: 5, copied: 4 })] },
     ],
     [
-      "an item that has changed (F2, F13)",
+      "the program's own comparison reports a changed item (F2, F13)",
       "the content digests before and after are equal",
       {
         journal: [
@@ -136,22 +136,22 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
       },
     ],
     [
-      "a server with another seal than the source's (F24)",
+      "a server has another seal than the source (F24)",
       "each server has the same seal as the source server",
       { seals: ["shamir, 1 of 1", "static, 3 of 5"] },
     ],
     [
-      "a fault that the ledger has found",
+      "the ledger of the client's changes reports a fault",
       "ledger",
       { ledger: [{ claim: "ledger", holds: false, seen: "" }] },
     ],
-    ["a server that started to serve twice", "each server started to serve once", { starts: [1, 2, 1] }],
-    ["a second run that changes something", "a second pulumi up changes nothing", {}, false],
+    ["a server started to serve twice", "each server started to serve once", { starts: [1, 2, 1] }],
+    ["a second pulumi up changes something", "a second pulumi up changes nothing", {}, false],
   ];
   for (const [title, claim, outcome, noChange] of cases)
-    it(`does not hold for ${title}`, () => assert.deepEqual(broken(outcome, noChange), [claim]));
+    it(`fails if ${title}`, () => assert.deepEqual(broken(outcome, noChange), [claim]));
 
-  it("requires the comparison to count the deletes of a client that deletes, without exempting them", () => {
+  it("requires that the comparison counts the client's deletes, and exempts none of them", () => {
     const holds = (counts: object): boolean => {
       const facts = { equal: 4, lost: 0, regressed: 0, changed: 1, sameDigest: false, ...counts };
       const outcome = { ...WELL, journal: [...others, done("compare-restarted", facts)] };
@@ -165,7 +165,7 @@ describe("what a rehearsal and each run of a fault campaign are held against", (
   });
 });
 
-describe("what a rehearsal that restores a snapshot at hand is held against", () => {
+describe("the final verification of a rehearsal that restores an existing snapshot file", () => {
   const lost = { inWindow: 3, expected: [1, 2, 3], unexpected: [] };
   const restored: Partial<Outcome> = {
     sourceId: "source",
@@ -180,23 +180,23 @@ describe("what a rehearsal that restores a snapshot at hand is held against", ()
   const brokenIn = (outcome: Partial<Outcome>) => broken({ ...restored, ...outcome }, true, "restore-file");
   const since = "only writes that came after the snapshot are lost";
 
-  it("holds where all that was written since the snapshot is gone, and no more", () =>
+  it("passes if exactly the writes that came after the snapshot are lost", () =>
     assert.deepEqual(brokenIn({}), []));
 
-  it("does not hold for a server that went on with the old store (F56)", () =>
+  it("fails if writes from after the snapshot survive, because the server kept its old store (F56)", () =>
     assert.deepEqual(brokenIn({ givenUp: { ...lost, expected: [1] } }), [since]));
 
-  it("does not hold for a cluster that is not the one of the snapshot (F29, F57)", () =>
+  it("fails if the cluster id is not the snapshot's (F29, F57)", () =>
     assert.deepEqual(brokenIn({ sourceId: "another" }), [
       "every node has the cluster id of the source server",
     ]));
 
-  it("does not hold for another snapshot than the one that was proved (F64)", () =>
+  it("fails if the restored snapshot is not the one that was verified (F64)", () =>
     assert.deepEqual(brokenIn({ journal: [...restored.journal!, done("restore", { sha256: "b" })] }), [
       "the existing snapshot file was restored, and the stored key unseals it",
     ]));
 
-  it("tells a campaign's summary which broken claims are losses (F23)", () => {
+  it("marks which failed claims are data losses, so that a fault campaign's summary counts them (F23)", () => {
     const outcome = {
       ...WELL,
       ...restored,

@@ -16,8 +16,8 @@ function claimOf(scope: ReadsScope, ...reads: object[]): string {
   return `${resultOf(claim)}: ${claim.seen}`;
 }
 
-describe("the claim that every read showed the acknowledged write", () => {
-  it("fails the rehearsal for a missing secret or another value, but not for a read without an answer", () => {
+describe("the rehearsal's claim that every read showed the acknowledged write", () => {
+  it("fails if a read finds no secret or another value, or if there was no read, but ignores a read that timed out", () => {
     assert.equal(claimOf({}, read(2, 1), read(3, 1, { why: "timeout" })), "holds: 1 reads, none stale");
     assert.equal(
       claimOf({}, read(2, 1, { why: "lost" }), read(3, 1, { why: "other-data" }), read(4, 1)),
@@ -26,7 +26,7 @@ describe("the claim that every read showed the acknowledged write", () => {
     assert.match(claimOf({}), /^FAILS/);
   });
 
-  it("needs an answer from a standby after the restarts, if there are standbys", () => {
+  it("requires a successful read from a standby after the restarts, if the cluster has standbys", () => {
     const scope = { standbysSinceMs: 20_000 };
     const early = [
       read(16, 15, { onStandby: true }),
@@ -38,7 +38,7 @@ describe("the claim that every read showed the acknowledged write", () => {
     assert.match(claimOf({ standbysSinceMs: NaN }, read(28, 25, { onStandby: true })), /^FAILS: /);
   });
 
-  it("accepts a missing secret only if its write was discarded on purpose, and only from then on", () => {
+  it("accepts a missing secret only if its write was discarded on purpose, and only in reads after the discard", () => {
     const scope = { discarded: { fromMs: 10_000, toMs: 20_000 } };
     assert.match(
       claimOf(scope, read(22, 15, { why: "lost" })),

@@ -4,14 +4,14 @@ import { roundsClaim } from "../../../rehearsal/claims/roundsClaim";
 const numbered = (count: number, total = count): string[] =>
   Array.from({ length: count }, (_, at) => `round ${at + 1} of ${total}`);
 
-describe("the claim about the key holders' rounds", () => {
-  it("holds only for at most six rounds that count up to their total", () => {
+describe("the rehearsal's claim about how often the key holders must unseal", () => {
+  it("holds only for at most six rounds that are numbered from 1 up to the announced total", () => {
     assert.equal(roundsClaim(numbered(6), 3, []).holds, true);
     for (const rounds of [[], numbered(7), numbered(5, 6), [...numbered(5), "round"]])
       assert.equal(roundsClaim(rounds, 3, []).holds, false, rounds.join());
   });
 
-  it("expects exactly one more round if the trial needed its control", () => {
+  it("expects exactly one more round if the trial migration needed a control server", () => {
     const done = { time: "", holder: "tester", beat: "done" } as const;
     const journal = [
       { ...done, step: "trial", observed: { control: true } },

@@ -5,7 +5,10 @@ import { servedClaim } from "../../../rehearsal/claims/servedClaim";
 
 type Span = readonly [fromSeconds: number, toSeconds: number];
 
-/** What a client prints in a minute in which the Ingress changes at 10 s, and the old server answers until 17 s. */
+/**
+ * Returns a client's log of one minute, in which the Ingress changes at 10 s and the old server answers until
+ * 17 s.
+ */
 function log(cutOff: readonly Span[], roads: Record<number, string> = { 0: "bao", 10: "bao-active" }) {
   const within = (spans: readonly Span[], ms: number) =>
     spans.some(([a, b]) => ms > a * 1000 && ms < b * 1000);
@@ -28,8 +31,8 @@ function entry(step: string, seconds: number, kind: JournalEntry["beat"] = "done
 
 const STOP = [entry("stop", 8, "act"), entry("stop", 18)];
 
-describe("the claim that clients behind the Ingress were served until the stop", () => {
-  it("holds when the new Service takes a second to lead to the server", () => {
+describe("the rehearsal's claim that clients behind the Ingress were served until the source was stopped", () => {
+  it("holds if the Ingress's new Service needs one second to reach the server", () => {
     const { holds, seen } = servedClaim(log([[10, 11]]), STOP);
     assert.equal(
       seen,
@@ -38,7 +41,7 @@ describe("the claim that clients behind the Ingress were served until the stop",
     assert.equal(holds, true);
   });
 
-  it("fails when the new Service has no endpoint until the server is on Raft", () => {
+  it("fails if the Ingress's new Service has no endpoint until the server is on Raft", () => {
     const { holds, seen } = servedClaim(log([[10, 25]]), STOP);
     assert.match(
       seen,
@@ -47,15 +50,15 @@ describe("the claim that clients behind the Ingress were served until the stop",
     assert.equal(holds, false);
   });
 
-  it("fails when it never gets one, however soon the server stops", () =>
+  it("fails if no write succeeds through the new Service, even if the server stops a second later", () =>
     assert.equal(servedClaim(log([[16, 25]], { 0: "bao", 16: "bao-active" }), STOP).holds, false));
 
-  it("fails when it gets its endpoint late, or loses it before the stop", () => {
+  it("fails if the new Service gets its endpoint late, or loses it before the stop", () => {
     assert.equal(servedClaim(log([[10, 15]]), STOP).holds, false);
     assert.equal(servedClaim(log([[12, 25]]), STOP).holds, false);
   });
 
-  describe("when the client itself stands still for 4 s", () => {
+  describe("when the client process itself is paused for 4 s", () => {
     const paused = (load: LoadLog) => ({
       ...load,
       pauses: parseLoadLog(['{"o":"pause","s":2100,"e":6000}']).pauses ?? [],
@@ -70,7 +73,7 @@ describe("the claim that clients behind the Ingress were served until the stop",
     it("fails if the client has not reported the pause, because the log may have lost lines", () =>
       assert.equal(servedClaim({ ...paused(log([])), pauses: [] }, STOP).holds, false));
 
-    it("counts the whole time if a request failed before or after the pause", () => {
+    it("fails, and counts the whole pause as an outage, if a request failed just before or after the pause", () => {
       for (const cutOff of [[1.9, 3] as const, [5, 6.1] as const]) {
         assert.equal(servedClaim(paused(log([cutOff])), STOP).holds, false);
         assert.equal(longestOutage(paused(log([cutOff])), 0, 9000).lengthMs, 4100);
@@ -78,7 +81,7 @@ describe("the claim that clients behind the Ingress were served until the stop",
     });
   });
 
-  it("fails when the server stands still for 4 s, and then answers every request", () => {
+  it("fails if the server hangs for 4 s, even though it then answers every request", () => {
     const load = log([]);
     const attempts = load.attempts.map((attempt) =>
       attempt.startMs > 2000 && attempt.startMs < 6000 ? { ...attempt, endMs: 6000 } : attempt,
@@ -86,25 +89,25 @@ describe("the claim that clients behind the Ingress were served until the stop",
     assert.equal(servedClaim({ ...load, attempts }, STOP).holds, false);
   });
 
-  it("takes the stop that a later run found, and not the runs that found it again", () => {
+  it("takes the time of the stop from the first run that found the server stopped, and not from later runs", () => {
     const journal = [entry("stop", 19, "found"), entry("stop", 40, "found")];
     assert.equal(servedClaim(log([]), journal).holds, true);
   });
 
-  it("ends at the copy if the stop was recorded after the cluster had finished alone", () => {
+  it("judges only the time until the copy finished, if the stop was recorded after the cluster had finished the copy without the program", () => {
     const copied = { ...entry("carry", 51), observed: { finishedAt: entry("", 19).time } };
     const late = entry("stop", 50, "found");
     assert.equal(servedClaim(log([[20, 30]]), [late]).holds, false);
     assert.equal(servedClaim(log([[20, 30]]), [late, copied]).holds, true);
   });
 
-  it("judges the move after a rollback, too, and not the rollback's own outage", () => {
+  it("also judges a second migration after a rollback, and ignores the rollback's own outage", () => {
     const journal = [...STOP, entry("rollback-resume", 40), entry("stop", 59)];
     assert.equal(servedClaim(log([[30, 38]]), journal).holds, true);
     assert.equal(servedClaim(log([[50, 60]]), journal).holds, false);
   });
 
-  it("proves nothing without a stop, or without an Ingress", () => {
+  it("fails if the journal has no stop or the log has no Ingress, because that proves nothing", () => {
     assert.equal(servedClaim(log([]), []).holds, false);
     assert.equal(servedClaim(log([], {}), STOP).holds, false);
   });

@@ -10,7 +10,7 @@ describe("the entry point of the rehearsal's OpenBao image", () => {
   beforeEach(async () => {
     folder = tempFolder("entry");
     writeFileSync(join(folder, "entrypoint.sh"), ENTRYPOINT);
-    // Each tool tells how it was called; `stat` finds folders of root.
+    // Each fake tool prints its arguments. The fake `stat` reports that root owns every folder.
     const tool = (name: string, text: string) =>
       writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
     tool("id", 'echo "$USER_ID"');
@@ -28,20 +28,20 @@ describe("the entry point of the rehearsal's OpenBao image", () => {
   const CHART = { SKIP_CHOWN: "true" };
   const AS_OPENBAO = 'su|-p|-s|/bin/sh|-c|exec "$@"|--|openbao|sh|bao|server|-config=/a b|';
 
-  it("starts the server of a pod that runs as root as user openbao", async () => {
+  it("starts the server as user openbao if the pod runs as root", async () => {
     assert.deepEqual(run(0, CHART, "bao", "server", "-config=/a b"), [AS_OPENBAO]);
   });
 
-  it("gives that user the image's own folders first, where the chart does not forbid it", async () => {
+  it("first changes the owner of the image's folders to openbao, unless SKIP_CHOWN is set", async () => {
     const chowns = ["config", "logs", "file"].map((name) => `chown|-R|openbao:openbao|/openbao/${name}|`);
     assert.deepEqual(run(0, {}, "server", "-config=/a b"), [...chowns, AS_OPENBAO]);
   });
 
-  it("leaves a server root that is told to stay it", async () => {
+  it("runs the server as root if BAO_SKIP_DROP_ROOT is set", async () => {
     assert.deepEqual(run(0, { ...CHART, BAO_SKIP_DROP_ROOT: "1" }, "bao", "server"), ["bao|server|"]);
   });
 
-  it("changes nothing for another user, or for another program", async () => {
+  it("runs the command unchanged if the user is not root, or if the command is not the server", async () => {
     assert.deepEqual(run(100, {}, "bao", "server"), ["bao|server|"]);
     assert.deepEqual(run(0, {}, "echo", "server"), ["server"]);
   });

@@ -9,7 +9,7 @@ import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
-needs("Linux", "tar").describe("hand-made images", () => {
+needs("Linux", "tar").describe("the container images that the rehearsal builds", () => {
   let folder: string;
   keepEnvironment("XDG_CACHE_HOME");
   beforeEach(async () => {
@@ -29,7 +29,7 @@ needs("Linux", "tar").describe("hand-made images", () => {
     entrypoint: ["/bin/program"],
   });
 
-  it("hold owners, modes and links that tar reads back", async () => {
+  it("contain the given owners, modes and links, as tar lists them", async () => {
     writeTar(join(folder, "a.tar"), entries());
     const listing = execFileSync("tar", ["--numeric-owner", "-tvf", join(folder, "a.tar")], {
       encoding: "utf8",
@@ -39,23 +39,23 @@ needs("Linux", "tar").describe("hand-made images", () => {
     assert.match(listing, /bin\/alias -> \/bin\/program$/m);
   });
 
-  it("are equal byte for byte when made twice", async () => {
+  it("are identical byte for byte if they are built twice", async () => {
     assert.equal(writeTar(join(folder, "a.tar"), entries()), writeTar(join(folder, "b.tar"), entries()));
     assert.deepEqual(readFileSync(join(folder, "a.tar")), readFileSync(join(folder, "b.tar")));
   });
 
-  it("refuse a path that the archive cannot hold", async () => {
+  it("refuse a path that is too long for a tar header", async () => {
     assert.throws(() => tarHeader({ kind: "directory", path: "x".repeat(100), mode: 0o755 }, 0), /101 bytes/);
   });
 
-  it("get another key when a copied program changes", async () => {
+  it("get another cache key if a program in them changes", async () => {
     const before = imageKey(spec());
     assert.equal(imageKey(spec()), before);
     writeFileSync(join(folder, "program"), "another text");
     assert.notEqual(imageKey(spec()), before);
   });
 
-  it("replace the older build of their name in the cache", async () => {
+  it("replace an older build of the same name in the cache", async () => {
     const first = buildImage(spec());
     writeFileSync(join(folder, "program"), "another text");
     const second = buildImage(spec());
@@ -65,7 +65,7 @@ needs("Linux", "tar").describe("hand-made images", () => {
     ]);
   });
 
-  it("carry the name that pods ask for", async () => {
+  it("are tagged with the image name that pods ask for", async () => {
     const { file } = buildImage(spec());
     const manifest = execFileSync("tar", ["-xOf", file, "manifest.json"], { encoding: "utf8" });
     assert.deepEqual((JSON.parse(manifest) as { RepoTags: string[] }[])[0]?.RepoTags, ["example.test/app:1"]);

@@ -5,11 +5,11 @@ import { sourceFiles } from "../../../rehearsal/cluster/standIns";
 
 const STAND_INS = join(__dirname, "../../../rehearsal/standins");
 
-describe("the sources of a stand-in, by which `up` starts an edited one anew", () => {
+describe("the list of a stand-in's source files, which `up` uses to restart an edited stand-in", () => {
   const of = (name: string) =>
     sourceFiles(join(STAND_INS, name, "main.ts")).map((file) => relative(STAND_INS, file));
 
-  it("hold what it borrows from another stand-in", async () => {
+  it("includes the files that the stand-in imports from another stand-in", async () => {
     assert.deepEqual(of("localPathProvisioner"), [
       "localPathProvisioner/main.ts",
       "localPathProvisioner/volumeFolder.ts",
@@ -21,7 +21,7 @@ describe("the sources of a stand-in, by which `up` starts an edited one anew", (
     ]);
   });
 
-  it("are files that are there", async () => {
+  it("names only files that exist", async () => {
     for (const file of [...of("networkPolicy"), ...of("helmController")]) {
       assert.equal(existsSync(join(STAND_INS, file)), true, file);
     }

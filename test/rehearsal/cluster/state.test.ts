@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { emptyState, nodesOf, readState, writeState } from "../../../rehearsal/cluster/state";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("cluster state file", () => {
+describe("the state file of the throw-away cluster", () => {
   let folder: string;
   let file: string;
   beforeEach(async () => {
@@ -12,7 +12,7 @@ describe("cluster state file", () => {
     file = join(folder, "state.json");
   });
 
-  it("gives back what was written, readable by its owner only", async () => {
+  it("is read back as it was written, and only its owner can read it", async () => {
     const state = { ...emptyState("boot"), processes: { etcd: { pid: 7, startTime: "99", command: "abc" } } };
     writeState(state, file);
     assert.deepEqual(readState(file), state);
@@ -20,7 +20,7 @@ describe("cluster state file", () => {
     assert.deepEqual(readdirSync(folder), ["state.json"]);
   });
 
-  it("is no state when it is absent, cut short or of another layout", async () => {
+  it("is ignored if it is absent, truncated or in another format", async () => {
     assert.equal(readState(file), undefined);
     for (const text of ["{", "{}", JSON.stringify({ ...emptyState("b"), version: 2 })]) {
       writeFileSync(file, text);
@@ -28,7 +28,7 @@ describe("cluster state file", () => {
     }
   });
 
-  it("says how many nodes there are: three, where it does not say one", () => {
+  it("describes three nodes, unless it says that there is one", () => {
     const names = (nodes: { readonly nodes?: 1 }) => nodesOf(nodes).map(({ name }) => name);
     assert.deepEqual(names({}), ["node-1", "node-2", "node-3"]);
     assert.deepEqual(names({ nodes: 1 }), ["node-1"]);

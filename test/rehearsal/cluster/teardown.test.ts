@@ -3,20 +3,20 @@ import { mountsBelow } from "../../../rehearsal/cluster/teardown";
 
 const line = (point: string) => `41 26 0:20 / ${point} rw,relatime - tmpfs tmpfs rw`;
 
-describe("mounts of the cluster", () => {
-  it("come innermost first", async () => {
+describe("the mounts that the teardown of the throw-away cluster finds", () => {
+  it("are listed innermost first", async () => {
     const info = [line("/c/cluster/a"), line("/c/cluster/a/b")].join("\n");
     assert.deepEqual(mountsBelow("/c/cluster", info), ["/c/cluster/a/b", "/c/cluster/a"]);
   });
 
-  it("leave out neighbours whose name only begins alike", async () => {
+  it("do not include a parent folder, or a folder whose name only has the same prefix", async () => {
     assert.deepEqual(
       mountsBelow("/c/cluster", [line("/c/cluster2/a"), line("/c"), line("/")].join("\n")),
       [],
     );
   });
 
-  it("are found when the path has a space in it", async () => {
+  it("include a mount whose path contains a space", async () => {
     assert.deepEqual(mountsBelow("/my home/cluster", line("/my\\040home/cluster/x")), ["/my home/cluster/x"]);
   });
 });

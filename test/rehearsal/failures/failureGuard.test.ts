@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { FailureGuard } from "../../../rehearsal/failures/failureGuard";
 
-describe("a failure that the rehearsal has caused", () => {
+describe("a server failure that the rehearsal injects", () => {
   let done: string[];
   beforeEach(() => void (done = []));
   const does = (what: string) => async (): Promise<void> => void done.push(what);
   const fails = (): Promise<void> => Promise.reject(new Error("broken"));
 
-  it("is undone if its injection or its observation throws", async () => {
+  it("is undone if injecting or observing it throws", async () => {
     await assert.rejects(new FailureGuard().during(fails, does("observe"), does("undo")), /broken/);
     await assert.rejects(new FailureGuard().during(does("inject"), fails, does("undo")), /broken/);
     assert.deepEqual(done, ["undo", "inject", "undo"]);
   });
 
-  it("is undone once on Ctrl-C, after an injection that is under way, and no other follows", async () => {
+  it("is undone exactly once on Ctrl-C, after a running injection has finished, and no further failure is injected", async () => {
     const guard = new FailureGuard();
     const running = guard.during(
       () => nextTurn().then(does("inject")),

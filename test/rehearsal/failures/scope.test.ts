@@ -10,7 +10,7 @@ function podWith(readinessProbe?: V1Probe): V1PodSpec {
 
 const CHART = podWith({ exec: { command: ["/bin/sh", "-ec", "bao status -tls-skip-verify"] } });
 
-describe("the failures of a rehearsal", () => {
+describe("the server failures that a rehearsal injects", () => {
   const caused = (words: string, pod: V1PodSpec = CHART): string =>
     FAILURES.filter((name) => whyNotCaused(name, parseOptions(words.split(" ")), pod) === undefined).join();
 
@@ -26,15 +26,15 @@ describe("the failures of a rehearsal", () => {
   }))
     it(`are ${expected || "none"} with ${words}`, () => assert.equal(caused(words), expected));
 
-  it("include no freeze that Kubernetes cannot notice", () =>
+  it("do not include a frozen leader if the pod has no readiness probe that would notice it", () =>
     assert.equal(caused("--failures frozen-leader", podWith()), ""));
 
-  it("are refused if one is unknown", () => {
+  it("cannot be chosen with a --failures value that is empty, unknown or contradictory", () => {
     for (const text of ["", "killed-leader,flood", "all,none"])
       assert.throws(() => parseOptions(["--failures", text]), /^Error: --failures ".*": expected all, none/);
   });
 
-  it("have their limits unless the user's own probe or value prevents that", () => {
+  it("must meet their limits, unless the user's readiness probe or publishNotReadyAddresses makes that impossible", () => {
     const limited = (pod: V1PodSpec, values: object): string[] =>
       FAILURES.filter((name) => whyNoLimit(name, pod, values) === undefined);
     const lax = podWith({ httpGet: { port: 8200, path: "/v1/sys/health?sealedcode=204" } });

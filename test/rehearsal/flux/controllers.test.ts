@@ -20,7 +20,7 @@ describe("the rehearsal's Flux controllers", () => {
     assert.deepEqual(running, []);
   });
 
-  it("are helm-controller, too, where it is on PATH with its definitions", () => {
+  it("include the real helm-controller if it is on PATH, and then require a folder with its CRDs beside it", () => {
     const dir = tempFolder("helm-controller");
     process.env["PATH"] = dir;
     assert.deepEqual(realControllers(), ["source-controller", "kustomize-controller"]);

@@ -6,7 +6,7 @@ import { FakeKube } from "../../support/fakes/fakeKube";
 
 const REPOSITORIES = "/apis/source.toolkit.fluxcd.io/v1/namespaces/openbao/helmrepositories";
 
-describe("waiting for the rehearsal's owner Kustomization", () => {
+describe("the rehearsal's wait for the Kustomization that owns the HelmRelease", () => {
   function fixture(observedGeneration: number): FakeKube {
     const conditions = [{ type: "Ready", status: "True", message: "Applied revision" }];
     const kube = new FakeKube();
@@ -20,11 +20,11 @@ describe("waiting for the rehearsal's owner Kustomization", () => {
     return kube;
   }
 
-  it("ends when it is ready at its newest generation", async () => {
+  it("ends when the Kustomization is Ready at its newest generation", async () => {
     await waitForKustomization(fixture(2), 0.1, () => undefined);
   });
 
-  it("does not take the ready of an older generation, and says what the sources say", async () => {
+  it("times out if only an older generation is Ready, and reports the status of Flux's sources", async () => {
     await assert.rejects(
       waitForKustomization(fixture(1), 0.1, () => undefined),
       /Kustomization infrastructure-controllers to be ready.*GitRepository flux-system says: Ready: connection refused.*HelmRepository openbao says: nothing/s,

@@ -22,8 +22,8 @@ const ofTree = (name: string) =>
     readFileSync(join(PLATFORM_TREE, "k8s/clusters/prod", `${name}-flux-kustomization.yaml`), "utf8"),
   ) as Kustomization;
 
-describe("the rehearsal under Flux", () => {
-  it("takes the owner of the HelmRelease from Git, after the variables, which it puts in", () => {
+describe("the rehearsal with Flux", () => {
+  it("takes the HelmRelease's Kustomization from Git, where it depends on bootstrap and substitutes the cluster's variables", () => {
     const owner = ofTree(OWNER);
     assert.equal(owner.metadata.name, OWNER);
     assert.deepEqual(owner.spec.dependsOn, [{ name: "bootstrap" }]);
@@ -33,11 +33,11 @@ describe("the rehearsal under Flux", () => {
     assert.equal(ofTree("bootstrap").spec.path, "./k8s/clusters/prod/bootstrap");
   });
 
-  it("states no suspend in Git, which a run of the parent would put back", () => {
+  it("has no suspend field in the Kustomizations in Git, because the parent's reconciliation would restore it", () => {
     for (const name of ["bootstrap", OWNER]) assert.equal("suspend" in ofTree(name).spec, false, name);
   });
 
-  it("changes nothing of Git's but the chart's address and the rehearsal's own label", () => {
+  it("patches the Kustomization from Git only with the chart's address and the rehearsal's own label", () => {
     const parent = fluxObjects("http://127.0.0.1:1", "platform.git").at(-1)!
       .object as unknown as Kustomization;
     const [patch] = parent.spec.patches ?? [];
@@ -46,7 +46,7 @@ describe("the rehearsal under Flux", () => {
     assert.deepEqual(paths, ["/spec/commonMetadata", "/spec/patches"]);
   });
 
-  it("is asked for by --flux, and only where it can be", () => {
+  it("is enabled by --flux, which is refused together with --context, --carry or --rollback", () => {
     assert.equal(parseOptions(["--flux"]).flux, true);
     assert.equal(parseOptions([]).flux, false);
     for (const other of [

@@ -11,7 +11,7 @@ import { PLAIN_CONFIG, productionOf, type Parts } from "./productionOf";
 const CLAIMS = ["data", "audit"].map((name) => ({ metadata: { name } }));
 const TLS = PLAIN_CONFIG.replace("tls_disable = 1", 'tls_cert_file = "/a" tls_key_file = "/b"');
 
-/** The options of the rehearsal, and the values that its source is installed with. */
+/** Returns the options of the rehearsal, and the Helm values with which its source is installed. */
 function sourceLike(parts: Parts = {}) {
   const derived = derive(productionOf(parts), "2026-11-24");
   const options = parseOptions([...derived.words, "--like", "prod"]);
@@ -22,7 +22,7 @@ function sourceLike(parts: Parts = {}) {
   return { derived, options, server, config, listed: derived.notRehearsed.join("\n") };
 }
 
-/** A production with `secret` in every place in which somebody may have one. */
+/** Returns a production set-up that has `secret` in every place in which a user might have a credential. */
 function plantedWith(secret: string): Parts {
   const serverConfig = `# ${secret}
 ui = "${secret}"
@@ -84,8 +84,8 @@ audit "http" "three" { options { uri = "https://${secret}" headers = "${secret}"
   };
 }
 
-describe("a source like production", () => {
-  it("has no credential, wherever production has one, in HCL and in JSON", () => {
+describe("the source server that rehearse --like derives from production", () => {
+  it("contains none of production's credentials, wherever they are, with a server config in HCL or in JSON", () => {
     const secrets = fc.stringMatching(/^[a-z][0-9][a-zA-Z0-9]{14,30}$/);
     fc.assert(
       fc.property(secrets, fc.boolean(), (secret, asJson) => {
@@ -98,7 +98,7 @@ describe("a source like production", () => {
     );
   });
 
-  it("lists by name or number all that it has left out", () => {
+  it("comes with a list of every production setting that was left out, by name or as a count", () => {
     const { listed } = sourceLike(plantedWith("s3cr3tOfProduction"));
     for (const left of [
       "the key service of your seal: the rehearsal uses its own static seal",
@@ -125,7 +125,7 @@ describe("a source like production", () => {
     assert.match(like(false).listed, /server config: disable_cache/);
   });
 
-  it("has each part of the plan, and the harmless settings", () => {
+  it("copies production's versions, delivery, replicas, seal, audit devices, TLS, probe and harmless settings", () => {
     const audit =
       'audit "file" "a/" { options { file_path = "stdout" hmac_accessor = false } }\naudit "socket" "b" {}';
     const path = "/v1/sys/health?standbyok=true&sealedcode=204";
@@ -157,7 +157,7 @@ describe("a source like production", () => {
     assert.equal(textAt(server, "image", "repository"), "openbao/openbao-ubi");
   });
 
-  it("has no audit device, audit volume, probe path or hook where production has none", () => {
+  it("has no audit device, audit volume, probe path or postStart hook if production has none", () => {
     const { server, config } = sourceLike();
     assert.deepEqual(auditDevices(config), []);
     assert.deepEqual([server["readinessProbe"], server["postStart"]], [{ enabled: true }, undefined]);
@@ -165,33 +165,42 @@ describe("a source like production", () => {
   });
 
   for (const [what, parts, words] of [
-    ["a KMS", { seal: { type: "gcpckms" } }, "--seal static"],
+    ["a cloud KMS seal", { seal: { type: "gcpckms" } }, "--seal static"],
     ["a transit seal", { seal: { type: "transit" } }, "--seal transit"],
     [
-      "a silent server with a KMS",
+      "a KMS seal in its config and a server that does not answer",
       { seal: null, serverConfig: `${PLAIN_CONFIG}seal "awskms" {}` },
       "--seal static",
     ],
-    ["a silent server with people", { seal: null, config: { unseal: "people" } }, "--seal people:5/3"],
+    [
+      "key holders and a server that does not answer",
+      { seal: null, config: { unseal: "people" } },
+      "--seal people:5/3",
+    ],
     ["a key file", { config: { keyFile: "init.txt" } }, "--seal file:5/3"],
     [
-      "a short hook",
+      "a postStart hook with a short wait",
       { server: { lifecycle: { postStart: { exec: { command: ["sleep 5; unseal"] } } } } },
       "shamir:5/3 --hook once",
     ],
     [
-      "a long hook",
+      "a postStart hook with a long wait",
       { server: { lifecycle: { postStart: { exec: { command: ["sleep 90; unseal"] } } } } },
       "--hook retry",
     ],
-    ["another tool", { config: { delivery: "external" } }, "--delivery external --carry"],
+    ["an external delivery tool", { config: { delivery: "external" } }, "--delivery external --carry"],
     ["stage harden", { config: { harden: { rootToken: "revoke" } } }, "--harden static"],
-    ["a floating tag", { server: { image: "openbao:2.5" }, seal: { version: "2.5.5" } }, "--openbao 2.5.5"],
+    [
+      "an image tag without a patch version",
+      { server: { image: "openbao:2.5" }, seal: { version: "2.5.5" } },
+      "--openbao 2.5.5",
+    ],
     ["a very large store", { entries: 9_000_000 }, "--keys 200000"],
   ] as const)
-    it(`follows ${what}`, () => assert.match(sourceLike(parts).derived.words.join(" "), new RegExp(words)));
+    it(`is started with ${words} if production has ${what}`, () =>
+      assert.match(sourceLike(parts).derived.words.join(" "), new RegExp(words)));
 
-  it("is on Raft, with production's audit devices, for a migration method that starts there", () => {
+  it("is on Raft, with production's audit devices, if the migration method starts from Raft", () => {
     const serverConfig = `${PLAIN_CONFIG.replace("file", "raft")}audit "file" "log" {}`;
     const { options, config } = sourceLike({
       serverConfig,
@@ -201,11 +210,11 @@ describe("a source like production", () => {
     assert.match(config, /storage "raft"[^]*audit "file" "log"/);
   });
 
-  it("is on file storage for a production that has moved from there already", () => {
+  it("is on file storage if production has already migrated from file storage to Raft", () => {
     assert.equal(sourceLike({ serverConfig: PLAIN_CONFIG.replace("file", "raft") }).options.storage, "file");
   });
 
-  it("rehearses a stack with Argo CD by that delivery, without stage harden, and with an aliased chart", () => {
+  it("uses delivery argocd if production does, leaves out stage harden, and recognises the version of an aliased chart", () => {
     const config = {
       delivery: "argocd",
       harden: { rootToken: "revoke" },
@@ -216,7 +225,7 @@ describe("a source like production", () => {
     assert.match(listed, /^stage harden$[^]*^the settings of Argo CD, and your Git repository$/m);
   });
 
-  it("has the waivers that still count, but for that of the evidence", () => {
+  it("keeps production's unexpired waivers, except the waiver of the check rehearsal-evidence", () => {
     const waivers = [
       ["audit-room", "2026-11-24"],
       ["clock-skew", "2026-11-23"],
@@ -229,17 +238,29 @@ describe("a source like production", () => {
   });
 
   for (const [what, parts, why] of [
-    ["no claim template for the data", { spec: { volumeClaimTemplates: [] } }, /volume claim templates/],
-    ["a probe by TCP", { server: { readinessProbe: { tcpSocket: {} } } }, /tcpSocket/],
-    ["another chart", { labels: { "helm.sh/chart": "vault-0.29.2" } }, /official chart/],
-    ["audit by syslog", { serverConfig: `${PLAIN_CONFIG}audit "syslog" "s" {}` }, /audit device 1/],
     [
-      "a template in an audit path",
+      "no volume claim template for the data",
+      { spec: { volumeClaimTemplates: [] } },
+      /volume claim templates/,
+    ],
+    ["a TCP readiness probe", { server: { readinessProbe: { tcpSocket: {} } } }, /tcpSocket/],
+    [
+      "another chart than the official one",
+      { labels: { "helm.sh/chart": "vault-0.29.2" } },
+      /official chart/,
+    ],
+    ["a syslog audit device", { serverConfig: `${PLAIN_CONFIG}audit "syslog" "s" {}` }, /audit device 1/],
+    [
+      "template characters in an audit device's path",
       { serverConfig: `${PLAIN_CONFIG}audit "file" "a b{" {}` },
       /audit device 1/,
     ],
-    ["no version", { server: { image: "openbao:latest" }, seal: null }, /not a full version number/],
+    [
+      "no known OpenBao version",
+      { server: { image: "openbao:latest" }, seal: null },
+      /not a full version number/,
+    ],
   ] as const)
-    it(`is refused at once for ${what}: its evidence would not count`, () =>
+    it(`is refused at once if production has ${what}, because the rehearsal's evidence would not count`, () =>
       assert.throws(() => sourceLike(parts), why));
 });

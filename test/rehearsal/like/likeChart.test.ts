@@ -11,7 +11,7 @@ const RELEASED = {
 };
 const KNOWN = { "1.2.3": chartDigest(RELEASED) };
 
-describe("the chart of a source like production", () => {
+describe("the Helm chart that rehearse --like installs", () => {
   const { PATH } = process.env;
   let runDir: string;
   const helm = (pull: string) =>
@@ -28,7 +28,7 @@ describe("the chart of a source like production", () => {
   });
   afterEach(() => (process.env["PATH"] = PATH));
 
-  it("is the recorded one if that is a known release, without its other files and metadata", async () => {
+  it("is the chart in Helm's release record if that is a known release, without its extra files and metadata", async () => {
     const more = {
       metadata: { description: "planted", appVersion: "v2.4.0" },
       files: [{ name: "planted", data: "" }],
@@ -43,7 +43,7 @@ describe("the chart of a source like production", () => {
     });
   });
 
-  it("is pulled if somebody has edited a default or a template, or if Helm has no record", async () => {
+  it("is pulled from the chart repository if production's copy has an edited default or template, or if Helm has no record", async () => {
     const templates = [{ name: "templates/a.yaml", data: btoa("key: planted") }];
     for (const recorded of [{ ...RELEASED, values: { a: "planted" } }, { ...RELEASED, templates }, undefined])
       assert.match((await chartFor(recorded))!, /openbao-1\.2\.3\.tgz$/);
@@ -54,12 +54,12 @@ describe("the chart of a source like production", () => {
     );
   });
 
-  it("says what to give if it cannot be pulled", async () => {
+  it("must be given with --chart if helm pull fails, and the error shows the commands", async () => {
     helm("exit 1");
     await assert.rejects(chartFor(), /\n {2}helm pull openbao .*\n.* --chart openbao-1\.2\.3\.tgz$/);
   });
 
-  it("is the stand-in for a production that runs the stand-in", async () => {
+  it("is the stand-in chart if production runs the stand-in chart", async () => {
     assert.equal(await chartFor(readChartFolder(join(STAND_IN_CHARTS, "openbao"))), undefined);
   });
 });

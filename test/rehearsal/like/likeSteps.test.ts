@@ -19,9 +19,9 @@ async function rehearsedSteps(production: Production): Promise<string[]> {
   return stepsForConfig(configOf({ ...own, ...config })).map(({ id }) => id);
 }
 
-describe("the steps of a rehearsal like production", () => {
+describe("the steps that rehearse --like plans", () => {
   for (const delivery of DELIVERIES)
-    it(`are production's with delivery ${delivery}, for each size and each choice of backups`, async () => {
+    it(`equal production's steps with delivery ${delivery}, for 1, 3 and 5 replicas and each choice of backups`, async () => {
       for (const replicas of [1, 3, 5])
         for (const backup of [undefined, { file }, { snapshotFile }, { file, snapshotFile }]) {
           const production = productionOf({ config: { delivery, replicas, ...(backup && { backup }) } });
@@ -38,7 +38,7 @@ describe("the steps of a rehearsal like production", () => {
       /real\./,
     ));
 
-  it("leave out an optional step only with a reason in the report", async () => {
+  it("leave out an optional step of production only if the report gives a reason", async () => {
     const plain = productionOf({ config: { delivery: "external", backup: { file, snapshotFile } } });
     const optional = { talos: { nodes: ["node"] }, externalSecrets: [{}], git: { keySecret: "keys.yaml" } };
     const config = Object.assign({ ...plain.config }, optional);

@@ -18,7 +18,7 @@ describe("rehearse --like", () => {
     lines = [];
   });
 
-  it("reads nothing without the option, and refuses wrong words before it reads a cluster", async () => {
+  it("reads nothing if the option is absent, and refuses a wrong stack name or conflicting options before it reads a cluster", async () => {
     const ask = (...words: string[]) => readLikeness(words, log, folder);
     writeFileSync(join(folder, "Pulumi.dev.yaml"), readFileSync(join(__dirname, "../../../Pulumi.dev.yaml")));
     assert.equal(await ask("--keys", "20"), undefined);
@@ -32,7 +32,7 @@ describe("rehearse --like", () => {
     );
   });
 
-  it("derives the values again until the user changes their file, and then takes that", () => {
+  it("derives the Helm values again in each run until the user edits the values file, and then uses that file", () => {
     const file = join(folder, "rehearsal.prod.values.yaml");
     const policy = (parts?: Parts) =>
       (like(parts).values["server"] as Record<string, unknown>)["podManagementPolicy"];
@@ -45,7 +45,7 @@ describe("rehearse --like", () => {
     assert.equal(policy(), "OrderedReady");
   });
 
-  it("refuses production's cluster by the uid of its server, and the switch of the tests never reaches its namespace", async () => {
+  it("refuses production's cluster, known by the StatefulSet's uid, and the tests' override does not apply if the namespace is the same", async () => {
     const cluster = (namespace: string, uid: string) =>
       new FakeKube().put(`/apis/apps/v1/namespaces/${namespace}/statefulsets/bao-openbao`, {
         metadata: { uid },
@@ -64,7 +64,7 @@ describe("rehearse --like", () => {
     );
   });
 
-  it("refuses another version than production's, whose evidence would not count", () => {
+  it("refuses another OpenBao or chart version than production's, because the evidence would not count", () => {
     const parts = (openbao: string, version: string) => ({
       openbao: { version: openbao },
       chart: { version, charts: "", standIn: false },
@@ -80,7 +80,7 @@ describe("rehearse --like", () => {
     );
   });
 
-  it("leaves the evidence where the gate reads it", () => {
+  it("saves the rehearsal's evidence in the file that the gate reads", () => {
     const made = evidence("2026-11-24T08:30:00.000Z");
     like().saveEvidence(made);
     assert.deepEqual(readEvidenceFile(folder, "prod"), { evidence: made });

@@ -3,7 +3,7 @@ import { readProduction } from "../../../rehearsal/like/production";
 import { base64, configOf, helmFixture, NS, STATEFUL_SET } from "../../support/fixtures/gateFixture";
 import { PLAIN_CONFIG } from "./productionOf";
 
-describe("reading production", () => {
+describe("reading the production set-up for rehearse --like", () => {
   const config = configOf({ delivery: "helm" });
 
   function withFiles() {
@@ -27,7 +27,7 @@ describe("reading production", () => {
     return fixture;
   }
 
-  it("writes nothing, and opens neither the key Secret nor one with a config file", async () => {
+  it("writes nothing to the cluster, and reads neither the key Secret nor a Secret that contains a config file", async () => {
     const fixture = withFiles();
     const read = await readProduction(
       config,
@@ -43,7 +43,7 @@ describe("reading production", () => {
     );
   });
 
-  it("goes on without what it may not read", async () => {
+  it("continues without the chart and the number of entries if it is forbidden to read them", async () => {
     const fixture = withFiles();
     fixture.kube.fail("get", /secrets/, 403).fail("list", /secrets/, 403);
     const { chart, entries } = await readProduction(config, fixture.access, () =>
@@ -52,7 +52,7 @@ describe("reading production", () => {
     assert.deepEqual([chart, entries], [undefined, undefined]);
   });
 
-  it("names a server that is not there", async () => {
+  it("fails and names the StatefulSet if that does not exist", async () => {
     await assert.rejects(
       readProduction({ ...config, release: "other" }, withFiles().access),
       /has no StatefulSet other/,

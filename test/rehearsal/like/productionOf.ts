@@ -15,7 +15,10 @@ export interface Parts extends Partial<Omit<Production, "config" | "seal">> {
   readonly server?: object;
 }
 
-/** The Helm release bao with the chart's defaults, but for these parts. */
+/**
+ * Returns a production set-up with the Helm release `bao`, which has the chart's defaults except for the
+ * given parts.
+ */
 export function productionOf({
   config,
   seal,

@@ -50,7 +50,7 @@ async function runClient(listener: RequestListener, lastText: string, ...flags: 
   });
 }
 
-describe("the writing client", () => {
+describe("the rehearsal's load client", () => {
   it("keeps its connection open, unless it is told to open one for each call", async () => {
     const connections = async (newConnections: boolean): Promise<number> => {
       const sockets = new Set<unknown>();
@@ -66,7 +66,7 @@ describe("the writing client", () => {
     assert.deepEqual([await connections(false), await connections(true)], [1, 3]);
   });
 
-  it("checks the certificate against the name that it calls, and does not retry if that fails", async () => {
+  it("verifies the server's certificate against the host name that it calls, and does not retry if that fails", async () => {
     const files = await newCertificate("openbao", ["DNS:localhost"]);
     const server = createTlsServer({ cert: files["tls.crt"], key: files["tls.key"] }, (_, to) => to.end());
     await once(server.listen(0, "127.0.0.1"), "listening");
@@ -82,7 +82,7 @@ describe("the writing client", () => {
     }
   });
 
-  it("reconnects until it has a standby, also after a restart, and reads its own write there", async function () {
+  it("reconnects until it reaches a standby, also after that standby restarts, and reads its own write there", async function () {
     this.timeout(60_000);
     // Every third connection that asks for the role has a standby. The first standby ends before its first write,
     // and the second one lacks each secret.
@@ -100,7 +100,7 @@ describe("the writing client", () => {
     assert.ok(stale.length > 0 && stale.every((read) => read.onStandby && read.expects === read.sequence));
   });
 
-  it("hands its requests to the Go clients in turn, without retries of its own, and ends them", async function () {
+  it("sends its requests through the Go clients in turn, without retries of its own, and tells them to quit at the end", async function () {
     this.timeout(60_000);
     let quits = 0;
     const proxy: RequestListener = ({ url = "" }, response) => {
@@ -113,7 +113,7 @@ describe("the writing client", () => {
     assert.equal(quits, 2);
   });
 
-  it("uses a single secret if it is told to overwrite, and accepts a newer value of it", async () => {
+  it("writes to a single secret with --overwrite, and accepts a read that returns a newer value", async () => {
     const paths = new Set<string>();
     const server: RequestListener = ({ url = "" }, response) => {
       if (url.includes("secret")) paths.add(url);
@@ -124,7 +124,7 @@ describe("the writing client", () => {
     assert.equal(attempts.find(({ op }) => op === "read")?.ok, true);
   });
 
-  it("tells an answer from a refusal, a cut and a silence", async () => {
+  it("distinguishes an error status, a broken connection, a timeout and a refused connection", async () => {
     const call = (address: string, timeoutMs = 20_000) =>
       new Caller(address, { token: "t", timeoutMs }).call("GET", "/");
     assert.deepEqual(await withServer((_, to) => to.writeHead(503).end("sealed"), call), {
@@ -155,7 +155,7 @@ describe("the writing client", () => {
     );
   });
 
-  it("retries as the Go client does: twice, after 3 to 4.5 s in all, and anew after one redirect", async () => {
+  it("retries like OpenBao's Go client: twice within 3 to 4.5 s, not after a 403, and twice more after following one redirect", async () => {
     const tried = async (...codes: number[]) => {
       const asked: string[] = [];
       let pausedMs = 0;
@@ -181,7 +181,7 @@ describe("the writing client", () => {
     assert.equal((await withServer(standby, call)).redirect, "10.0.0.7:8200");
   });
 
-  it("is one file without the mark of a secret, whose log has each write that it counts, and each lost one", async function () {
+  it("is one script without the canary marker, and logs each acknowledged write and each read that finds a write lost", async function () {
     this.timeout(60_000);
     assert.ok(!scriptText("load/client/main").includes(CANARY));
     const bodies: string[] = [];

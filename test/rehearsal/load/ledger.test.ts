@@ -43,8 +43,8 @@ async function faults(sent: ChangeAttempt[], made: ChangeAttempt[], discarded?: 
 const without = (...dropped: ChangeAttempt[]): ChangeAttempt[] =>
   SENT.filter((one) => !dropped.includes(one));
 
-describe("the ledger of the client's changes", () => {
-  it("counts the items of a server that has made every change", async () =>
+describe("the ledger that compares the server with the load client's changes", () => {
+  it("counts the written and deleted items, and finds no fault, if the server has applied every change", async () =>
     assert.deepEqual(await checkLedger(serverAfter(SENT), logOf(SENT)), {
       written: 29,
       deleted: 12,
@@ -52,7 +52,7 @@ describe("the ledger of the client's changes", () => {
     }));
 
   for (const [kind, { path }] of Object.entries(ITEM_KINDS))
-    it(`finds a lost write, an old value and an undone delete of kind ${kind}`, async () => {
+    it(`finds a lost write, an outdated value and an undone delete of an item of kind ${kind}`, async () => {
       const dropLast = (count: number, name: string): Promise<string> =>
         faults(SENT, without(...SENT.filter((one) => one.kind === kind && one.name === name).slice(-count)));
       assert.equal(
@@ -63,7 +63,7 @@ describe("the ledger of the client's changes", () => {
       assert.match(await dropLast(1, "x-deleted-0"), /^\S+ exists again after an acknowledged delete$/);
     });
 
-  it("lets a request without a clear answer arrive late or never, but not a rejected one", async () => {
+  it("accepts that a request without a clear answer is applied late or never, but not that a rejected request is applied", async () => {
     for (const code of [0, 500, 307, 403, 429]) {
       const early = { ...SENT[0]!, n: 0, code };
       assert.equal(await faults([early, ...SENT], SENT), "");
@@ -72,26 +72,26 @@ describe("the ledger of the client's changes", () => {
     }
   });
 
-  it("does not let an unanswered write explain a missing item", async () => {
+  it("reports a missing item even if a later write to it got no answer", async () => {
     const write = SENT[0]!;
     assert.match(await faults([write, { ...write, n: 2, value: 2, code: 0 }], []), /is missing/);
   });
 
-  it("requires a rollback that discards writes to undo the changes of its period, and no others", async () => {
+  it("requires that a rollback which discards writes undoes the changes of its period, and no others", async () => {
     const period = { fromMs: 44.5, toMs: 79.5 };
     assert.equal(await faults(SENT, without(...SENT.slice(45, 80)), period), "");
     assert.match(await faults(SENT, SENT, period), /exists, although its writes were rejected or discarded/);
     assert.match(await faults(SENT, without(...SENT.slice(44, 80)), period), /^\S+ exists again [^\n]+$/);
   });
 
-  it("reads only the items that a running client has finished with", async () =>
+  it("checks only the items that the client has finished with, if the client is still running", async () =>
     assert.deepEqual(await checkLedger(serverAfter(SENT), logOf(SENT.slice(0, 51), false)), {
       written: 4,
       deleted: 4,
       faults: [],
     }));
 
-  it("fails the rehearsal for a fault, and for a client that deleted nothing or got stuck", async () => {
+  it("fails the rehearsal if it finds a fault, or if the client deleted nothing or got stuck", async () => {
     const holds = async (sent: ChangeAttempt[], made = sent): Promise<boolean | undefined> =>
       (await ledgerClaims(serverAfter(made), logOf(sent), "at the end"))[0]?.holds;
     const rejected = SENT.map(({ n }) => ({ ...SENT[0]!, n: SENT.length + n, code: 403 }));

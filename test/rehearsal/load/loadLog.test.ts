@@ -10,7 +10,7 @@ import {
 
 type Extra = { t?: number; o?: "W" | "R"; c?: number; why?: string; took?: number };
 
-/** A line of the client: attempt `n` that starts at `s` and takes 10 ms. */
+/** Returns the client's log line for attempt `n`, which starts at `s` and takes 10 ms. */
 function line(n: number, s: number, ok = true, extra: Extra = {}): string {
   const { took = 10, ...more } = extra;
   return JSON.stringify({ o: "W", n, t: 1, s, e: s + took, ok, c: ok ? 200 : 0, ...more });
@@ -21,8 +21,8 @@ function steady(count: number, from: number, failed: readonly number[] = []): st
   return Array.from({ length: count }, (_, at) => line(at + 1, from + at * 50, !failed.includes(at + 1)));
 }
 
-describe("load log", () => {
-  it("is parsed with its prefix, in the order of the attempts' ends", () => {
+describe("parsing the load client's log", () => {
+  it("returns the prefix of the secrets, and the attempts in the order in which they ended", () => {
     const start = JSON.stringify({ o: "start", prefix: "secret/data/load/x", s: 1 });
     const log = parseLoadLog([start, line(1, 100, true, { took: 500 }), line(2, 150)]);
     assert.equal(log.prefix, "secret/data/load/x");
@@ -33,7 +33,7 @@ describe("load log", () => {
     assert.equal(log.counted, undefined);
   });
 
-  it("counts a line once that comes twice after a broken stream, and skips half lines and other text", () => {
+  it("counts a line once if a reopened stream repeats it, and skips partial lines and other text", () => {
     const lines = steady(4, 1000);
     const log = parseLoadLog([
       ...lines,
@@ -47,12 +47,12 @@ describe("load log", () => {
     assert.equal(log.attempts.length, 4);
   });
 
-  it("takes the client's own count from its last line", () => {
+  it("takes the client's own count of acknowledged writes from the last line", () => {
     const log = parseLoadLog([line(1, 5), '{"o":"end","s":9,"acknowledged":1}']);
     assert.equal(log.counted, 1);
   });
 
-  it("names as acknowledged what any try got 200 for, and nothing else", () => {
+  it("counts a write as acknowledged only if one of its tries got status 200", () => {
     const lines = [
       line(3, 0),
       line(1, 10, false, { c: 503 }),
@@ -65,8 +65,8 @@ describe("load log", () => {
   });
 });
 
-describe("outage of a load", () => {
-  it("runs from the end of the last acknowledged write before to the end of the first after", () => {
+describe("an outage in the load client's log", () => {
+  it("lasts from the end of the last acknowledged write to the end of the next acknowledged write", () => {
     const log = parseLoadLog([
       ...steady(3, 0),
       ...[4, 5, 6].map((n) => line(n, n * 50, false)),
@@ -75,12 +75,12 @@ describe("outage of a load", () => {
     assert.deepEqual(longestOutage(log), { startMs: 110, endMs: 5010, lengthMs: 4900 });
   });
 
-  it("is found by reads of nothing: a successful read ends no write outage", () => {
+  it("is not ended by a successful read while no write succeeds", () => {
     const log = parseLoadLog([line(1, 0), line(1, 500, true, { o: "R" }), line(2, 1000)]);
     assert.equal(longestOutage(log).lengthMs, 1000);
   });
 
-  it("is that of the reads where they wait longer than the writes", () => {
+  it("is measured on the reads if their gap is longer than that of the writes", () => {
     const reads = [
       line(1, 0, true, { o: "R" }),
       line(2, 50, false, { o: "R" }),
@@ -89,7 +89,7 @@ describe("outage of a load", () => {
     assert.equal(longestOutage(parseLoadLog([...steady(20, 0), ...reads])).lengthMs, 900);
   });
 
-  it("counts up to the last attempt when no write is acknowledged any more, and from the first attempt", () => {
+  it("begins at the first attempt if no write succeeded before it, and lasts until the last attempt if none succeeds after it", () => {
     const log = parseLoadLog([line(1, 0, false), line(2, 400), line(3, 800, false, { took: 500 })]);
     assert.deepEqual(
       outages(log, 400).map(({ startMs, endMs }) => [startMs, endMs]),
@@ -100,20 +100,20 @@ describe("outage of a load", () => {
     );
   });
 
-  it("is looked for only in the window that is asked for", () => {
+  it("is searched for only in the given time window", () => {
     const lines = [line(1, 0), line(2, 3000), line(3, 3050), line(4, 4050)];
     const log = parseLoadLog(lines);
     assert.equal(longestOutage(log).lengthMs, 3000);
     assert.equal(longestOutage(log, 3040, 5000).lengthMs, 1000);
   });
 
-  it("is of length 0 without any write", () => {
+  it("has length 0 if the log has no write", () => {
     assert.equal(longestOutage(parseLoadLog([])).lengthMs, 0);
   });
 });
 
-describe("availability of a load", () => {
-  it("has a bucket for every quarter second, also for the ones in which nothing ended", () => {
+describe("the availability that is computed from the load client's log", () => {
+  it("has a bucket for every quarter of a second, even if no request ended in it", () => {
     const log = parseLoadLog([line(1, 0), line(2, 100, false), line(3, 760)]);
     assert.deepEqual(availability(log), [
       { atMs: 0, ok: 1, failed: 1 },
@@ -123,15 +123,15 @@ describe("availability of a load", () => {
     ]);
   });
 
-  it("adds up to all write attempts", () => {
+  it("counts every successful and every failed write attempt in its buckets", () => {
     const buckets = availability(parseLoadLog(steady(100, 12345, [7, 8, 9])), 1000);
     const sum = (pick: "ok" | "failed") => buckets.reduce((total, bucket) => total + bucket[pick], 0);
     assert.deepEqual([sum("ok"), sum("failed")], [97, 3]);
   });
 });
 
-describe("summary of a load", () => {
-  it("tells writes that failed for good from writes that a retry saved", () => {
+describe("the summary of the load client's log", () => {
+  it("counts a write as failed only if none of its retries succeeded", () => {
     const log = parseLoadLog([
       line(1, 0),
       line(2, 50, false, { c: 503, why: "status" }),

@@ -16,7 +16,7 @@ const JOURNAL = [
   entry(25, "rollback-resume", "done"),
   entry(40, "stop", "done"),
 ];
-/** One acknowledged write a second; its sequence number is the second. */
+/** Five acknowledged writes. The sequence number of each is the second at which it was made. */
 const LOG: LoadLog = {
   prefix: "p",
   attempts: [5, 15, 19, 30, 50].map((second) => ({
@@ -30,8 +30,8 @@ const LOG: LoadLog = {
   })),
 };
 
-describe("writes lost by the restore of a snapshot at hand", () => {
-  it("are those that the old store took: each later one that is gone is a loss (hazard F30)", () => {
+describe("the writes that the restore of an existing snapshot file may lose", () => {
+  it("are those from before the old store was set aside, so a later missing write is an unexpected loss (hazard F30)", () => {
     const journal = [...JOURNAL, entry(45, "set-aside", "done"), entry(55, "restore", "done")];
     assert.deepEqual(splitLost(LOG, [5, 15, 19, 30, 50], sinceSnapshot(journal)), {
       inWindow: 4,
@@ -42,22 +42,22 @@ describe("writes lost by the restore of a snapshot at hand", () => {
   });
 });
 
-describe("writes lost by a rollback", () => {
-  it("are those between the two stops of the move that was taken back, not of the one after", () =>
+describe("the writes that a rollback may lose", () => {
+  it("are those between the cutover's stop and the rollback's stop, even if a second cutover follows", () =>
     assert.deepEqual(onRaftBetween(JOURNAL), { fromMs: 10_000, toMs: 20_000 }));
 
-  it("are the same where a stop died before it could say so, and the next run found it done (F1)", () => {
+  it("are those up to the first run that found the servers stopped, if the rollback died before it recorded its stop (F1)", () => {
     const found = [entry(20, "rollback-stop", "found"), entry(22, "rollback-stop", "found")];
     const journal = [JOURNAL[0]!, ...found, ...JOURNAL.slice(2)];
     assert.deepEqual(onRaftBetween(journal), { fromMs: 10_000, toMs: 20_000 });
   });
 
-  it("are none while no rollback has ended", () => {
+  it("are none as long as no rollback has finished", () => {
     assert.equal(onRaftBetween(JOURNAL.slice(0, 2)), undefined);
     assert.deepEqual(splitLost(LOG, [15], undefined).unexpected, [15]);
   });
 
-  it("are told from a loss outside of that time (hazard F68)", () =>
+  it("do not include a missing write from before the cutover or after the rollback (hazard F68)", () =>
     assert.deepEqual(splitLost(LOG, [5, 15, 30], onRaftBetween(JOURNAL)), {
       inWindow: 2,
       expected: [15],

@@ -8,7 +8,7 @@ import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 
 describe("rehearse --backend", () => {
-  it("takes a folder by its absolute path, and a bucket", () => {
+  it("accepts a file URL with an absolute path, and the URL of a bucket", () => {
     for (const url of [
       "file:///srv/state",
       "s3://state/pulumi?region=eu-1&awssdk=v2",
@@ -20,7 +20,7 @@ describe("rehearse --backend", () => {
     }
   });
 
-  it("refuses what Pulumi would read in another way, with what is expected (F62)", () => {
+  it("refuses a URL that is malformed or that Pulumi would interpret differently, and says what it expects (F62)", () => {
     for (const url of [
       "",
       "/srv/state",
@@ -41,7 +41,7 @@ describe("rehearse --backend", () => {
     }
   });
 
-  it("refuses credentials in it, and does not repeat them", () => {
+  it("refuses a URL that contains credentials, and does not print them", () => {
     const thrown = () => parseOptions(["--backend", "s3://user:canary@state"]);
     assert.throws(
       thrown,
@@ -50,7 +50,7 @@ describe("rehearse --backend", () => {
   });
 });
 
-describe("the rehearsal's stack in a backend of the user's own", () => {
+describe("the rehearsal's Pulumi stack", () => {
   let dir: string;
   keepEnvironment("PATH", "PULUMI_CONFIG_PASSPHRASE");
   beforeEach(() => {
@@ -59,7 +59,7 @@ describe("the rehearsal's stack in a backend of the user's own", () => {
     process.env["PULUMI_CONFIG_PASSPHRASE"] = "";
   });
 
-  /** A pulumi that notes how it is called, and answers `stack ls` with `names`. */
+  /** Installs a fake pulumi, which records its calls and answers `stack ls` with `names`. */
   function stackOver(names: readonly string[], backend?: string): PulumiStack {
     const list = JSON.stringify(names.map((name) => ({ name, current: false })));
     const script = `#!/bin/sh
@@ -82,14 +82,14 @@ echo '${list}'
   }
   const calls = () => readFileSync(join(dir, "calls"), "utf8").trim().split("\n");
 
-  it("is run without the user's Git configuration", () => {
+  it("runs without the user's Git configuration", () => {
     process.env["GIT_TEMPLATE_DIR"] = dir;
     const { env } = stackOver([]);
     delete process.env["GIT_TEMPLATE_DIR"];
     assert.deepEqual([env["GIT_TEMPLATE_DIR"], env["GIT_CONFIG_GLOBAL"]], [undefined, "/dev/null"]);
   });
 
-  it("is made there, and opened by the user's own passphrase", async () => {
+  it("is created in the user's backend with the user's own passphrase, if --backend is given", async () => {
     const stack = stackOver(["prod"], "file:///srv/state");
     await stack.refuseExisting();
     await stack.select("network");
@@ -100,7 +100,7 @@ echo '${list}'
     assert.equal(existsSync(join(dir, "run/passphrase")), false);
   });
 
-  it("refuses a stack that is there, says what to do, and touches nothing (F5, F64)", async () => {
+  it("is not created if the user's backend already has a stack of that name, and the error says how to rename it (F5, F64)", async () => {
     for (const name of ["dev", "organization/openbao-migration/dev"]) {
       await assert.rejects(
         stackOver(["prod", name], "file:///srv/state").refuseExisting(),
@@ -110,7 +110,7 @@ echo '${list}'
     assert.deepEqual([...new Set(calls().map((call) => call.split(" --")[0]))], ["stack ls"]);
   });
 
-  it("is in this run's folder, with a passphrase of its own, when no backend is named", async () => {
+  it("is created in the run's folder, with a passphrase of its own, if no backend is given", async () => {
     await stackOver([]).select("network");
     const run = join(dir, "run");
     assert.deepEqual(calls(), [
@@ -118,13 +118,13 @@ echo '${list}'
     ]);
   });
 
-  it("keeps what a run that ended well says of errors", async () => {
+  it("records the error lines in the output of a Pulumi command that succeeded", async () => {
     const stack = stackOver(["an error: x"]);
     await stack.select("network");
     assert.match(stack.errors.join(), /an error: x/);
   });
 
-  it("goes through a stage by npm run stage, and tells the preview from the update", async () => {
+  it("runs a stage with npm run stage, and separates the output and exit code of the preview from those of the update", async () => {
     const stack = stackOver([]);
     await stack.select("backup");
     const says = (text: string) =>
@@ -139,7 +139,7 @@ echo '${list}'
     assert.deepEqual([refused.code, none], [10, []]);
   });
 
-  it("is refused without the passphrase by which production opens it", () => {
+  it("requires the user's passphrase or passphrase file in the environment, if --backend is given", () => {
     assert.throws(() => backendEnv(dir, "file:///srv/state", {}), /neither PULUMI_CONFIG_PASSPHRASE nor/);
     const file = { PULUMI_CONFIG_PASSPHRASE_FILE: "passphrase" };
     assert.deepEqual(backendEnv(dir, "file:///srv/state", file), {
@@ -148,7 +148,7 @@ echo '${list}'
     });
   });
 
-  it("takes no answer but a list for a list of stacks", () => {
+  it("reads stack names from the JSON list that pulumi stack ls prints, and fails if the output has no list", () => {
     assert.deepEqual(stackNames('[{"name":"a/b/dev"}]'), ["dev"]);
     assert.deepEqual(stackNames('[{"name":"dev"}]\nThe log file for this run is at /tmp/x'), ["dev"]);
     assert.throws(() => stackNames("error: unable to open bucket"), /no list/);

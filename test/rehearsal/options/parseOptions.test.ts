@@ -14,7 +14,7 @@ import {
 } from "../../../rehearsal/source/platformFiles";
 
 describe("the rehearsal's options", () => {
-  it("have defaults for a plain run", () => {
+  it("default to 1,000 keys, method migrate and delivery flux, without a kill or a rollback", () => {
     const { keys, seed, method, delivery, kill, rollback, context } = parseOptions([]);
     assert.deepEqual(
       [keys, seed, method, delivery, kill, rollback, context],
@@ -22,7 +22,7 @@ describe("the rehearsal's options", () => {
     );
   });
 
-  it("are refused all at once, each by its name and what is expected, with a hint at the help", () => {
+  it("are all reported in one error if several are wrong, each by its name, with a hint to use --help", () => {
     const wrong = ["--keys", "9", "--seed", "a b", "--carry", "x", "--rollback", "land"];
     assert.throws(
       () => parseOptions(wrong),
@@ -33,14 +33,14 @@ describe("the rehearsal's options", () => {
     );
   });
 
-  it("take a round trip time in whole milliseconds, except for a cluster of the user's own", () => {
+  it("accept --round-trip in whole milliseconds from 0 to 1000, but not together with --context", () => {
     assert.equal(parseOptions(["--round-trip", "100"]).roundTripMs, 100);
     for (const wrong of ["", "-1", "0.5", "100ms", "1e2", "1001"])
       assert.throws(() => parseOptions([`--round-trip=${wrong}`]), /milliseconds from 0 to 1000/);
     assert.throws(() => parseOptions(["--round-trip=1", "--context=mine"]), /--round-trip with --context/);
   });
 
-  it("end after the stage that --until names, with one run up to a rollback and one after it", () => {
+  it("end the rehearsal after the stage that --until names, and refuse an earlier stage or a conflicting option", () => {
     const order = (text: string) => stageOrder(parseOptions(text.split(" ")));
     assert.deepEqual(order("--until cutover --rollback replicas"), ["replicas", "rollback", "cutover"]);
     assert.deepEqual(order("--until land --cleanup"), ["land", "cleanup"]);
@@ -49,7 +49,7 @@ describe("the rehearsal's options", () => {
     assert.throws(() => order("--until backup"), /expected one of cutover, replicas, verify, land/);
   });
 
-  it("end after a rollback that keeps the writes with --until rollback, and after no other", () => {
+  it("accept --until rollback only with --way keep-writes, and then end the rehearsal after the rollback", () => {
     const parse = (text: string) => parseOptions(`--until rollback ${text}`.split(" "));
     assert.deepEqual(stageOrder(parse("--rollback replicas --way keep-writes")), ["replicas", "rollback"]);
     for (const other of ["--keys 20", "--rollback replicas", "--rollback replicas --way one-node"])
@@ -60,7 +60,7 @@ describe("the rehearsal's options", () => {
     );
   });
 
-  it("have one finding for a wrong value, and none for what clashes with its default", () => {
+  it("report a wrong value once, and report no conflict with the default that replaces it", () => {
     for (const wrong of [
       ["--way", "sideways"],
       ["--carry", "resed", "--sops"],
@@ -71,7 +71,7 @@ describe("the rehearsal's options", () => {
       );
   });
 
-  it("give each migration method its source: only a reseed starts from either storage", () => {
+  it("derive the source's storage from the migration method, and let only a reseed choose it with --storage", () => {
     const storage = (...args: string[]) => parseOptions(args).storage;
     assert.deepEqual(
       [storage(), storage("--carry", "restore-file"), storage("--carry", "reseed")],
@@ -86,7 +86,7 @@ describe("the rehearsal's options", () => {
     assert.throws(() => storage("--carry", "reseed", "--storage", "nfs"), /--storage "nfs": expected one of/);
   });
 
-  it("give a source on Raft the node ids of the chart's default, and no standalone in its values (I15)", () => {
+  it("accept --random-ids only for a source on Raft, whose values then set no node id and no standalone section (I15)", () => {
     assert.equal(parseOptions(["--random-ids", "--carry", "none"]).randomIds, true);
     assert.throws(() => parseOptions(["--random-ids"]), /--random-ids with --storage file: only/);
     const text = helmValuesText({ storage: "raft", randomIds: true });
@@ -94,7 +94,7 @@ describe("the rehearsal's options", () => {
     assert.deepEqual([server.standalone, Object.keys(server.ha.raft)], [undefined, ["enabled", "config"]]);
   });
 
-  it("give a plain Helm release its name, and the chart's default probe", async () => {
+  it("set the release name with --release, only for delivery helm, and select the chart's default probe with --probe exec", async () => {
     const options = parseOptions(["--delivery", "helm", "--release", "bao", "--probe", "exec"]);
     assert.deepEqual(options.names, { helm: "bao", statefulSet: "bao-openbao" });
     const { names, probe, delivery } = options;
@@ -113,7 +113,7 @@ describe("the rehearsal's options", () => {
     );
   });
 
-  it("give a source as many namespaces as asked for, and a history", () => {
+  it("set the source's number of OpenBao namespaces and its upgrade history, and refuse invalid values and combinations", () => {
     const { namespaces, history, madeBy } = parseOptions([]);
     assert.deepEqual([namespaces, history, madeBy], [2, "new", undefined]);
     assert.equal(parseOptions(["--namespaces", "0"]).namespaces, 0);
@@ -123,7 +123,7 @@ describe("the rehearsal's options", () => {
     assert.throws(() => parseOptions(["--history", "upgraded", "--flux"]), /--flux with --history upgraded/);
   });
 
-  it("put the HelmRelease into Flux's namespace, and another chart around OpenBao's", () => {
+  it("move the HelmRelease to Flux's namespace with --elsewhere, and wrap the chart in a parent chart with --around", () => {
     const text = readFileSync(join(PLATFORM_TREE, HELM_RELEASE_FILE), "utf8");
     const { metadata, spec } = parse(releaseText(text, { elsewhere: true, around: true })) as {
       metadata: { namespace: string; name: string };
@@ -137,7 +137,7 @@ describe("the rehearsal's options", () => {
     assert.throws(() => parseOptions(["--around", "--delivery", "helm"]), refused);
   });
 
-  it("let stage land push only the values file with Argo CD, and refuse what cannot be rehearsed with it", async () => {
+  it("make stage land push the values file with --delivery argocd, which is refused with --harden or --carry reseed", async () => {
     const argoCd = (...args: string[]) => parseOptions(["--delivery", "argocd", ...args]);
     const { git } = await stackConfig(argoCd(), "/run", "/run/platform", [], () => undefined);
     assert.deepEqual(git, { checkout: "/run/platform", push: true, values: "helm/openbao/values.yaml" });
@@ -145,7 +145,7 @@ describe("the rehearsal's options", () => {
     assert.throws(() => argoCd("--carry", "reseed"), /^Error: --delivery argocd with --carry reseed: /);
   });
 
-  it("make a cutover fail only where --undo-on-failure can roll it back", () => {
+  it("accept --failed-cutover only in set-ups that --undo-on-failure can roll back", () => {
     assert.equal(parseOptions(["--failed-cutover", "--delivery", "helm"]).failedCutover, true);
     for (const other of ["--carry none", "--delivery external", "--flux", "--rollback verify"])
       assert.throws(
@@ -154,7 +154,7 @@ describe("the rehearsal's options", () => {
       );
   });
 
-  it("are shown when one is not known, or lacks its value", () => {
+  it("are refused with a hint to use --help if an option is unknown or lacks its value", () => {
     for (const args of [["--help"], ["--key", "10"], ["--keys"]])
       assert.throws(
         () => parseOptions(args),

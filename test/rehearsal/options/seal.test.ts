@@ -21,8 +21,8 @@ function serverWith(seal: string, variant: SourceVariant = {}): Server {
   return (parse(text) as { server: Server }).server;
 }
 
-describe("the seal of a rehearsed source", () => {
-  it("is one that OpenBao can have", () => {
+describe("the seal that --seal chooses for the rehearsal's source", () => {
+  it("must be a supported type, with a valid number of shares and threshold", () => {
     const texts = ["shamir:1/1", "shamir:5/3", "people:20/2", "file:5/3", "static", "transit"];
     assert.deepEqual(
       texts.map((text) => sealText(parseSeal(text)!)),
@@ -35,7 +35,7 @@ describe("the seal of a rehearsed source", () => {
       );
   });
 
-  it("opens by the hook where the key Secret has the shares: as many as are needed are given, one after another", () => {
+  it("is unsealed by a postStart hook that submits the threshold of shares in turn, if the key Secret has the shares", () => {
     for (const hook of ["retry", "once"] as const) {
       const [, , text = ""] = serverWith("shamir:5/3", { hook }).postStart ?? [];
       const given = [...text.matchAll(/bao write \S+ sys\/unseal key=@(\S+)/g)].map(([, from]) => from);
@@ -44,7 +44,7 @@ describe("the seal of a rehearsed source", () => {
     }
   });
 
-  it("leaves no hook and no key in the pod where people or the server itself open it, or where none is wanted", () => {
+  it("puts no hook and no unseal key into the pod with key holders, a key file, auto-unseal or --hook none", () => {
     const without = [
       serverWith("shamir:1/1", { hook: "none" }),
       ...["people:5/3", "file:5/3", "static"].map((one) => serverWith(one)),
@@ -55,7 +55,7 @@ describe("the seal of a rehearsed source", () => {
     }
   });
 
-  it("is in the server's config with auto-unseal, on file storage and on Raft, and its key is not", () => {
+  it("appears in the server's config if it is an auto-unseal, on file storage and on Raft, but its key or token does not", () => {
     assert.match(serverWith("static").standalone.config, /seal "static" \{[^}]*current_key += "file:\/\/\//);
     const { ha, extraSecretEnvironmentVars: variables } = serverWith("transit", { storage: "raft" });
     assert.match(ha?.raft.config ?? "", /seal "transit" \{[^}]*address/);
@@ -63,7 +63,7 @@ describe("the seal of a rehearsed source", () => {
     assert.equal(variables?.length, 1);
   });
 
-  it("is told to the program in keys that its config takes", async () => {
+  it("results in a stack config that the program accepts, for every type of seal", async () => {
     for (const seal of ["shamir:1/1", "shamir:5/3", "people:5/3", "file:5/3", "static", "transit"]) {
       const options = parseOptions(["--seal", seal]);
       const config = await stackConfig(options, "/run", "/run/platform", [], () => undefined);
@@ -73,7 +73,7 @@ describe("the seal of a rehearsed source", () => {
     assert.deepEqual(shareKeys(parseSeal("shamir:2/2")!), ["unseal-key-1", "unseal-key-2"]);
   });
 
-  it("is refused with a migration method that cannot have it, and with a hook that has no key to give", () => {
+  it("is refused if the migration method does not support it, or if --hook is given and the hook would have no key", () => {
     for (const { name, startsEmpty } of Object.values(MIGRATION_METHODS).filter(
       (method) => method.startsEmpty,
     )) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { errorLines } from "../../../rehearsal/pulumi/errorLines";
 import { errorsClaim } from "../../../rehearsal/claims/runClaims";
 
-describe("errors in the output of a run that passed", () => {
+describe("the search for errors in the output of a Pulumi run that passed", () => {
   for (const line of [
     "error: update failed",
     "    error: preview failed",
@@ -12,9 +12,10 @@ describe("errors in the output of a run that passed", () => {
     "     pulumi:pulumi:Stack openbao-migration-dev  1 error; 12 messages",
     "    2 errored",
   ])
-    it(`are found: ${line.trim()}`, () => assert.deepEqual(errorLines(`fine\n${line}\nfine`), [line.trim()]));
+    it(`finds the line: ${line.trim()}`, () =>
+      assert.deepEqual(errorLines(`fine\n${line}\nfine`), [line.trim()]));
 
-  it("are none where a line only speaks of them", () => {
+  it("ignores lines that only mention errors or count zero errors", () => {
     const fine = [
       "     pulumi:pulumi:Stack openbao-migration-dev  12 messages",
       "0 errors, 3 warnings",
@@ -27,7 +28,7 @@ describe("errors in the output of a run that passed", () => {
     assert.deepEqual(errorLines(fine.join("\n")), []);
   });
 
-  it("fail the claim, and each is shown once", () => {
+  it("fails the rehearsal's claim if it finds any, and shows each distinct line once", () => {
     assert.equal(errorsClaim([]).holds, true);
     const { holds, seen } = errorsClaim(["error: a", "error: a", "error: b"]);
     assert.deepEqual([holds, seen], [false, "error: a | error: b"]);

@@ -6,8 +6,8 @@ import { failureCauses } from "../../../rehearsal/pulumi/failureCause";
 
 const ADVICE = "\n\nNext:\n  npm run stage -- dev replicas\n  npm run rollback -- dev\n";
 
-describe("the cause of a failed stage", () => {
-  it("is the reason of the step, once, however much output follows", () => {
+describe("the cause that a rehearsal reports for a failed stage", () => {
+  it("is the failed step's reason, given once, however much output follows", () => {
     const line = { step: "follower-1", result: "failed", why: 'waited 120 s for "openbao-1"\nto join' };
     const done = '{"step":"passed","result":"done","observed":{"why":"no evidence"}}';
     const output = `${reportLine(line)}\nerror: exit status 11\n${reportLine(line)}\n${done}\n${"PASS\n".repeat(5000)}`;
@@ -16,7 +16,7 @@ describe("the cause of a failed stage", () => {
     ]);
   });
 
-  it("is each finding that stops the stage, without its remedy", () => {
+  it("is each blocking finding of the gate, without its remedy", () => {
     const report = [
       "Fix these first:",
       "- node-count: found 1 node that can take",
@@ -37,7 +37,7 @@ describe("the cause of a failed stage", () => {
     ]);
   });
 
-  it("is the diagnosis of the server with its evidence, as the gate prints it", () => {
+  it("is the gate's diagnosis of an unhealthy server, with its evidence", () => {
     const unhealthy = {
       state: "crashing",
       served: false,
@@ -51,7 +51,7 @@ describe("the cause of a failed stage", () => {
     ]);
   });
 
-  it("is otherwise Pulumi's own error, and never the advice", () => {
+  it("is Pulumi's own error if no step or check failed, and never the advice on what to run next", () => {
     const output = "  error: no resource plugin 'command' found\n  error: update failed\n  1 errored";
     assert.deepEqual(failureCauses(output + ADVICE), ["error: no resource plugin 'command' found"]);
     assert.deepEqual(failureCauses(ADVICE), []);

@@ -5,7 +5,7 @@ import { repairCheckpoint, killWhen } from "../../../rehearsal/pulumi/pulumiStac
 import { spawn } from "node:child_process";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("Pulumi's state after a full disk (F65)", () => {
+describe("the repair of Pulumi's state file after a full disk (F65)", () => {
   const stateAfter = (checkpoint: string) => {
     const folder = tempFolder("empty-state");
     const file = join(folder, "dev.json");
@@ -15,12 +15,12 @@ describe("Pulumi's state after a full disk (F65)", () => {
     return readFileSync(file, "utf8");
   };
 
-  it("is its backup where it was left empty", () => assert.equal(stateAfter(""), "backup"));
+  it("restores the backup if the state file is empty", () => assert.equal(stateAfter(""), "backup"));
 
-  it("stays as it is where it could be written", () => assert.equal(stateAfter("newest"), "newest"));
+  it("leaves the state file alone if it is not empty", () => assert.equal(stateAfter("newest"), "newest"));
 });
 
-describe("a run that is killed on its way", () => {
+describe("killWhen, which kills a Pulumi run at a chosen point,", () => {
   function startUp(code = "setInterval(() => 0, 1000)") {
     const child = spawn(process.execPath, ["-e", code]);
     const done = new Promise<{ code: number; seconds: number; output: string }>((resolve) =>
@@ -30,7 +30,7 @@ describe("a run that is killed on its way", () => {
   }
   const cancel = () => Promise.resolve();
 
-  it("ends once it has come so far, or says that it has not", async () => {
+  it("kills the run once it has reached the point, and reports if the run ended before that", async () => {
     const [there, never] = [() => Promise.resolve(true), () => Promise.resolve(false)];
     assert.deepEqual(await killWhen({ startUp: () => startUp(), cancel }, there, 10), {
       there: true,
@@ -40,7 +40,7 @@ describe("a run that is killed on its way", () => {
     assert.deepEqual(await killWhen(ended, never, 10), { there: false, output: "said" });
   });
 
-  it("does not go on alone where nobody can tell how far it is", async () => {
+  it("kills the run and fails if the run's progress cannot be read", async () => {
     const started = startUp();
     const lost = () => Promise.reject(new Error("the API server is away"));
     await assert.rejects(killWhen({ startUp: () => started, cancel }, lost, 10), /is away/);

@@ -4,8 +4,8 @@ import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { evidence } from "../../support/fixtures/evidenceBuilder";
 import { StepFixture } from "../../support/fixtures/stepContext";
 
-describe("a rehearsal from Git to Git that is killed in each stage", () => {
-  it("is reviewed before land is killed, so that step resume has begun by then", async () => {
+describe("a rehearsal with a Git review that is killed in each stage", () => {
+  it("has its branch reviewed before the run of stage land is killed, so that step resume has begun by then", async () => {
     const calls: string[] = [];
     const ended = { code: 0, output: "", seconds: 0 };
     let stage = "";
@@ -31,7 +31,7 @@ describe("a rehearsal from Git to Git that is killed in each stage", () => {
   });
 });
 
-describe("a stage that the gate has stopped", () => {
+describe("a rehearsal's stage that the gate has stopped", () => {
   const SILENT =
     "- not read: the token's capabilities: no answer\n  within 30000 ms\n    1 check could not run: token-rights";
   async function tries(findings: string, warnings = "") {
@@ -43,7 +43,7 @@ describe("a stage that the gate has stopped", () => {
     return count;
   }
 
-  it("is tried three more times if the gate only got no answer, and never after a finding", async () => {
+  it("is retried three times if the gate only got no answer, and is not retried after a real finding", async () => {
     assert.equal(await tries(SILENT), 4);
     assert.equal(await tries("- server: openbao-0 gave no answer within 30 s"), 4);
     assert.equal(await tries(`${SILENT}\n- storage-class: none`), 1);

@@ -44,8 +44,8 @@ function reportOf(change: Partial<RunReport> = {}): RunReport {
   };
 }
 
-describe("the report's charts", () => {
-  it("put ticks at round distances, never more than asked for", () => {
+describe("the charts in the rehearsal's report", () => {
+  it("put the ticks of the time axis at round intervals, and limit their number", () => {
     for (const seconds of [0, 3, 59, 61, 600, 5000, 50_000]) {
       assert.equal(timeTicks(START, START + seconds * 1000, 9).length <= 10, true, `${seconds} s`);
     }
@@ -55,22 +55,22 @@ describe("the report's charts", () => {
     );
   });
 
-  it("end the axis at the next round number", () =>
+  it("end the value axis at the next round number", () =>
     assert.deepEqual([0, 0.3, 1, 3, 41, 80, 99, NaN].map(niceTop), [1, 0.4, 1, 4, 50, 80, 100, 1]));
 
-  it("know the length of a bucket", () => {
+  it("derive the length of a time bucket from the data, and use one second if there are no data", () => {
     assert.equal(bucketLength(reportOf().availability), 250);
     assert.equal(bucketLength([]), 1000);
   });
 
-  it("mark the outage where the view holds it, and nothing where none was measured", () => {
+  it("mark a measured outage that lies in the shown period, and mark nothing if none was measured", () => {
     const view = { id: "v", title: "t", fromMs: START, toMs: START + 60_000 };
     assert.match(availabilityChart(reportOf(), view), /class="outage".*no write for 10\.0 s/s);
     const outage = { ...reportOf().outage, from: "", to: "" };
     assert.doesNotMatch(availabilityChart(reportOf({ outage }), view), /class="outage"/);
   });
 
-  it("have a title, a description and no number that is none", () => {
+  it("each have a title and a description, and the page shows no NaN, Infinity or undefined", () => {
     const page = htmlReport(reportOf({ failoverSeconds: NaN }));
     assert.equal(page.match(/<title id=/g)?.length, 3);
     assert.equal(page.match(/<desc id=/g)?.length, 3);
@@ -84,10 +84,10 @@ describe("the report's charts", () => {
   });
 });
 
-describe("the report's texts", () => {
+describe("the texts in the rehearsal's report", () => {
   const hostile = `"><img src=x onerror=alert(1)>'&\u0000`;
 
-  it("are escaped wherever they stand", () => {
+  it("are HTML-escaped in every place on the page", () => {
     assert.equal(escapeHtml(hostile), "&quot;&gt;&lt;img src=x onerror=alert(1)&gt;&#39;&amp;\ufffd");
     const report = reportOf();
     const page = htmlReport({
@@ -102,7 +102,7 @@ describe("the report's texts", () => {
     assert.doesNotMatch(page, /<img/);
   });
 
-  it("load nothing from elsewhere", () => {
+  it("load no external resource into the HTML page", () => {
     const loads = htmlReport(reportOf()).match(/(?:src|href)=|url\(|@import/g);
     assert.equal(loads, null);
   });

@@ -22,8 +22,8 @@ function withEvents(...events: (readonly [pod: string, message: string])[]): Fak
   return kube;
 }
 
-describe("the cluster's logs after a failed rehearsal", () => {
-  it("are the events, each container's log and the one before its restart, and no pod spec", async () => {
+describe("the cluster logs that are saved after a failed rehearsal", () => {
+  it("contain the events and each container's current and previous log, but no pod spec, and only their owner can read them", async () => {
     const kube = withEvents(["openbao-0", "Back-off restarting failed container"])
       .put(`${NAMESPACE}/pods/openbao-0`, {
         metadata: { name: "openbao-0" },
@@ -45,7 +45,7 @@ describe("the cluster's logs after a failed rehearsal", () => {
     }
   });
 
-  it("name the image pulls that were slow, failed or had not ended, and no quick one", async () => {
+  it("come with notes on image pulls that were slow, failed or unfinished, but not on quick ones", async () => {
     const kube = withEvents(
       ["quick", 'Successfully pulled image "a" in 850ms (850ms including waiting)'],
       ["quick", 'Pulling image "a"'],
@@ -64,7 +64,7 @@ describe("the cluster's logs after a failed rehearsal", () => {
     assert.match(notes.at(-1)!, /image pull can cause a time-out/);
   });
 
-  it("are a note, and no second error, if the cluster does not answer", async () => {
+  it("are replaced by a note, without a second error, if the cluster does not answer", async () => {
     const { notes } = await saveClusterLogs(new FakeKube().fail("*", /./, 0), tempFolder("run"));
     assert.match(notes[0]!, /^The logs of namespace openbao could not be saved/);
   });

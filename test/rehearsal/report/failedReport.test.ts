@@ -23,7 +23,7 @@ const BAD: PulumiRun = {
   output: `{"step":"voters","result":"failed","why":"the voters are two [I7]"}\n${"more\n".repeat(2000)}npm run stage -- dev cutover`,
 };
 
-/** What a run that is to be killed has, and has ended by itself before. */
+/** The stack's methods for a run that is to be killed, but has already ended by itself. */
 const KILLED = {
   startUp: () => ({ child: { exitCode: 0 }, done: Promise.resolve(GOOD) }),
   cancel: () => Promise.resolve(),
@@ -38,7 +38,10 @@ const FACTS = {
   versions: { openbao: "2.6.2" },
 };
 
-/** A stack of which `pulumi up` fails from the stage `failing` on, and that exports the evidence of `passed`. */
+/**
+ * Returns a stack whose `pulumi up` fails in the stage `failing`, and which exports evidence for the stages
+ * `passed`.
+ */
 function stackThatFails(failing: string, passed: readonly Stage[] = STAGES): PulumiStack {
   let stage = "";
   const stack = {
@@ -62,10 +65,10 @@ async function failureOf(failing: string, passed?: readonly Stage[]): Promise<St
   );
 }
 
-describe("a rehearsal of which a stage fails", () => {
+describe("a rehearsal that runs the stages", () => {
   const load = { prefix: "", attempts: [] };
 
-  it("names the stage, and keeps what passed before it", async () => {
+  it("names the stage that failed, its cause, and the stages that passed before it", async () => {
     const failed = await failureOf("cutover");
     assert.equal(failed.stage, "cutover");
     assert.deepEqual(
@@ -75,7 +78,7 @@ describe("a rehearsal of which a stage fails", () => {
     assert.equal(failed.message, "Step voters failed: the voters are two [I7]");
   });
 
-  it("takes a stage that exports no evidence for failed: production would refuse it", async () => {
+  it("treats a stage as failed if it exports no evidence, because production would refuse that stage", async () => {
     const failed = await failureOf("none", ["network", "backup"]);
     assert.equal(failed.stage, "cutover");
     assert.match(
@@ -84,7 +87,7 @@ describe("a rehearsal of which a stage fails", () => {
     );
   });
 
-  it("is begun anew where the cluster still changes after a kill, and only there", async () => {
+  it("repeats a stage that failed because the cluster changed since the preview, but only with --kill", async () => {
     const moved = {
       ...BAD,
       output: "Updating (dev):\nFix these first:\n- changed since the preview: pod openbao-0: uid b",
@@ -102,7 +105,7 @@ describe("a rehearsal of which a stage fails", () => {
     }
   });
 
-  it("is one that goes on, or is silent, with one key share too few (F24)", async () => {
+  it("fails if a run with one key share too few succeeds, or does not say that it waited for the key holders (F24)", async () => {
     const move = async (inVain: PulumiRun) => {
       let isOneAway = false;
       const up = () => Promise.resolve(isOneAway ? inVain : { ...GOOD, output: "    3 unchanged\n" });
@@ -127,7 +130,7 @@ describe("a rehearsal of which a stage fails", () => {
     await assert.rejects(move(BAD), /with too few key shares, pulumi up ended with 255: the voters are two/);
   });
 
-  it("has a report that says so: a run without a report would look like one that was never made", async () => {
+  it("writes a report with the failed stage and its cause, and without numbers that were not measured", async () => {
     const failed = await failureOf("network");
     const journal = [{ time: "2026-01-01T00:00:01.000Z", step: "network-probe", beat: "act" }];
     const report = failedReport({ facts: { ...FACTS, standIns: [] }, failed, load, journal });
@@ -144,7 +147,7 @@ describe("a rehearsal of which a stage fails", () => {
     assert.doesNotMatch(page, /NaN|1970|undefined/, "a number that nobody measured is no number");
   });
 
-  it("claims every stage where all passed", () =>
+  it("claims that every stage passed, and lists the stages, if none failed", () =>
     assert.deepEqual(stagesClaim([{ name: "network" }, { name: "backup" }]), {
       claim: "every stage passed",
       holds: true,
@@ -152,7 +155,7 @@ describe("a rehearsal of which a stage fails", () => {
     }));
 });
 
-describe("a rehearsal of reseed", () => {
+describe("a rehearsal of the migration method reseed", () => {
   const claim = { claim: "three voters of one new cluster", holds: true, seen: "3 voters" };
   let dir: string;
   beforeEach(() => (dir = tempFolder("reseed")));
@@ -170,7 +173,7 @@ describe("a rehearsal of reseed", () => {
     return { code, text: readFileSync(join(dir, "report.md"), "utf8") };
   }
 
-  it("writes a report when a stage fails: a run without one would look like one that was never made", async () => {
+  it("writes a report and exits with a failure if a stage fails", async () => {
     const { code, text } = await rehearsed("replicas", () => assert.fail("nothing to look at yet"));
     assert.equal(code, 1);
     assert.match(
@@ -179,13 +182,13 @@ describe("a rehearsal of reseed", () => {
     );
   });
 
-  it("writes one when the new store cannot be looked at, and does not call it passed", async () => {
+  it("writes a report and exits with a failure if the new store cannot be inspected", async () => {
     const { code, text } = await rehearsed("none", () => Promise.reject(new Error("no active node")));
     assert.equal(code, 1);
     assert.match(text, /could be inspected \| FAILS \| no active node/);
   });
 
-  it("has passed without a client load, which has no token there", async () => {
+  it("passes without a load client, and reports lost writes as not measured", async () => {
     const { code, text } = await rehearsed("none", () => Promise.resolve([claim]));
     assert.equal(code, 0);
     assert.match(text, /PASSED.*three voters of one new cluster \| holds/s);

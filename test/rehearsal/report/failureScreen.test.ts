@@ -5,7 +5,7 @@ import { causesOf, failureScreen } from "../../../rehearsal/report/failureScreen
 import { tempFolder } from "../../support/tempFolder";
 
 describe("the last screen of a failed rehearsal", () => {
-  it("has the cause and the notes, says that production is unchanged, and names only files that exist", () => {
+  it("shows the cause and the notes, says that production is unchanged, and names only files that exist", () => {
     const runDir = tempFolder("run");
     writeFileSync(join(runDir, "pulumi.log"), "");
     const failure = { stage: "replicas", causes: ["Step follower-1 failed: \u001b[2J"] };
@@ -19,7 +19,7 @@ describe("the last screen of a failed rehearsal", () => {
     assert.doesNotMatch(screen, /report\.html/);
   });
 
-  it("gives the claims that do not hold as the cause if every stage passed, and no missed aim", () => {
+  it("gives the failed claims as the cause if every stage passed, and leaves out aims that were only missed", () => {
     const claims = [
       { claim: "three voters", holds: false, seen: "2 voters" },
       { claim: "no request failed", holds: false, seen: "1", isAim: true },

@@ -35,7 +35,7 @@ const REPORT: RunReport = {
 };
 
 describe("the rehearsal's report", () => {
-  it("says failed as soon as one claim does not hold", () => {
+  it("has the verdict failed if a single claim does not hold", () => {
     const failing = { ...REPORT, claims: [...REPORT.claims, { claim: "x", holds: false, seen: "" }] };
     assert.equal(verdict(REPORT), "passed");
     assert.equal(verdict(failing), "failed");
@@ -43,13 +43,13 @@ describe("the rehearsal's report", () => {
     assert.match(htmlReport(REPORT), /class="verdict passed">passed</);
   });
 
-  it("names the counts of the comparison in words", () => {
+  it("labels the counts of the content comparison with words instead of field names", () => {
     const markdown = markdownReport({ ...REPORT, inventory: { lost: 0, entriesNotCompared: 2 } });
     assert.match(markdown, /Items lost +\| +0 \|\n\| Items that could not be read +\| +2 /);
     assert.doesNotMatch(markdown, /NotCompared/);
   });
 
-  it("shows the longest preview and look beside their aims, and fails no run for them", () => {
+  it("shows the longest preview and the gate's longest read time beside their aims, and passes even if they exceed the aims", () => {
     const look = lookSeconds("Reading the cluster took 6.5 s, at 2026-01-01T00:00:00Z.\n");
     const measures = measuresOf([
       { name: "network", previewSeconds: 12.34, lookSeconds: look, upSeconds: 1 },
@@ -66,14 +66,14 @@ describe("the rehearsal's report", () => {
     );
   });
 
-  it("shows writes that are gone with a store that was given up: no loss is not all that there is to say (F30)", () => {
+  it("shows how many acknowledged writes were discarded on purpose with an old store (F30)", () => {
     const report = { ...REPORT, outage: { ...REPORT.outage, givenUp: 4020 } };
     assert.match(markdownReport(report), /writes to the store that was discarded \| 4,020/);
     assert.match(htmlReport(report), /<dd>4,020<\/dd><dt>acknowledged writes discarded as announced</);
     assert.doesNotMatch(markdownReport(REPORT) + htmlReport(REPORT), /given up/);
   });
 
-  it("passes with failed requests outside the cutover, and shows them beside the verdict", async () => {
+  it("passes despite failed requests outside the cutover, and shows their number beside the verdict", async () => {
     const stages = Object.entries({ backup: 0, cutover: 40, verify: 2, harden: NaN }).map(
       ([name, failedRequests]) => ({
         ...{ name, failedRequests, startedAt: REPORT.startedAt, endedAt: REPORT.endedAt },
@@ -103,7 +103,7 @@ describe("the rehearsal's report", () => {
     assert.equal(verdict({ ...report, claims: [{ ...missed, holds: true }] }), "failed");
   });
 
-  it("says that it ran on kind, and what was not checked there", () => {
+  it("says that the rehearsal ran on kind, and lists what was not checked there", () => {
     const omitted = (...words: string[]) => omittedClaims(parseOptions(words));
     const text = markdownReport({
       ...REPORT,
@@ -117,16 +117,16 @@ describe("the rehearsal's report", () => {
     assert.deepEqual([omitted().length, omitted("--tls").length], [0, 1]);
   });
 
-  it("says failed when it makes no claim at all", () =>
+  it("has the verdict failed if it contains no claim", () =>
     assert.equal(verdict({ ...REPORT, claims: [] }), "failed"));
 
-  it("lets no markup of the cluster's own texts into the page", () => {
+  it("escapes HTML markup in its title and in text that comes from the cluster", () => {
     const page = htmlReport(REPORT);
     assert.doesNotMatch(page, /<script>|Rehearsal <b>/);
     assert.match(page, /&lt;script&gt;/);
   });
 
-  it("breaks no word of a table on a narrow screen, only what is longer than any word", () => {
+  it("lets only very long strings in a table, such as digests, break across lines on a narrow screen", () => {
     const digest = "9f86d081884c7d65".repeat(4);
     const claims = [{ claim: "three voters", holds: true, seen: `digest ${digest} on both sides` }];
     const page = htmlReport({ ...REPORT, claims });
@@ -134,9 +134,10 @@ describe("the rehearsal's report", () => {
     assert.ok(page.includes(`<td>digest <span class="long">${digest}</span> on both sides</td>`));
   });
 
-  it("keeps a table's shape when a cell holds a bar", () => assert.match(markdownReport(REPORT), /a \\\| b/));
+  it("escapes a vertical bar in a cell of a Markdown table", () =>
+    assert.match(markdownReport(REPORT), /a \\\| b/));
 
-  it("joins buckets for the chart and drops no attempt", () => {
+  it("merges time buckets to fit the chart, without dropping any attempt", () => {
     const drawn = bars(REPORT.availability, 300);
     assert.equal(drawn.length <= 300, true);
     assert.equal(

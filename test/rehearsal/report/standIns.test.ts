@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { standInsOf } from "../../../rehearsal/report/standIns";
 
-describe("the stand-ins that a report names", () => {
+describe("the list of stand-ins in the rehearsal's report", () => {
   const used = (options: object, helmController = true, ownChart = true) =>
     standInsOf({
       options: { delivery: "flux", flux: false, ...options },
@@ -16,17 +16,17 @@ describe("the stand-ins that a report names", () => {
     "definition of PrometheusRules",
   ];
 
-  it("are those that were used: none of them on a cluster that has the real parts", () => {
+  it("names exactly the stand-ins that were used, and is empty on a cluster that has the real components", () => {
     assert.deepEqual(used({ context: "own" }, false), []);
     assert.deepEqual(used({ context: "own" }), ["Flux helm-controller", "openbao chart"]);
     assert.deepEqual(used({}), ["Flux helm-controller", "openbao chart", ...ofCluster]);
     assert.deepEqual(used({}, true, false), ["Flux helm-controller", ...ofCluster]);
   });
 
-  it("have no helm-controller where Helm itself applies the chart", () =>
+  it("does not name helm-controller with delivery helm", () =>
     assert.deepEqual(used({ delivery: "helm" }), ["openbao chart", ...ofCluster]));
 
-  it("have Argo CD only if its stand-in ran, and its definitions if the real one ran on this machine", () => {
+  it("names Argo CD only if its stand-in ran, and only its CRDs if the real Argo CD ran on this machine", () => {
     const options = { delivery: "external", flux: false, context: "own" } as const;
     const named = (["stand-in", "real", "cluster"] as const).map((argoCd) =>
       standInsOf({ options, argoCd, commandPlugin: "real", helmController: false, ownChart: true }).map(
@@ -40,7 +40,7 @@ describe("the stand-ins that a report names", () => {
     ]);
   });
 
-  it("say with --flux that the chart does not come by source-controller", () => {
+  it("says with --flux that the chart comes from a folder, and not from source-controller", () => {
     const parts = standInsOf({
       options: { delivery: "flux", flux: true },
       commandPlugin: "real",
@@ -50,6 +50,6 @@ describe("the stand-ins that a report names", () => {
     assert.match(parts.join("\n"), /standins\/chart \(from that folder: source-controller does not bring/);
   });
 
-  it("have the chart, and no helm-controller, with --flux and Flux's own helm-controller", () =>
+  it("names the chart, but not helm-controller, with --flux and Flux's real helm-controller", () =>
     assert.deepEqual(used({ flux: true }, false), ["openbao chart", ...ofCluster]));
 });

@@ -50,13 +50,14 @@ describe("a rehearsal that is interrupted in a stage", () => {
     const signals = again ? setInterval(() => run.kill(signal), 100) : undefined;
     const code = await ended;
     clearInterval(signals);
-    // A killed process needs a moment to end; one that was spared sleeps for a minute.
+    // A killed process needs a moment to end. A process that was not killed sleeps for a minute, so it is
+    // still alive after this wait.
     for (const end = Date.now() + DYING_MS; left.some(isAlive) && Date.now() < end;) await delay(10);
     return { code, output, alive: left.filter(isAlive).length };
   }
 
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    it(`by ${signal}: pulumi may end its step, the stand-ins are ended, and the cluster's removal is named`, async () => {
+    it(`lets pulumi finish its step on ${signal}, stops the stand-ins, and says how to remove the cluster`, async () => {
       const script = `trap 'echo asked > asked; exit 0' INT; exec 3<>pipe; echo $$ > pids; read never <&3`;
       const { code, output, alive } = await interrupted(signal, script);
       assert.equal(code, 130);
@@ -71,18 +72,21 @@ describe("a rehearsal that is interrupted in a stage", () => {
   // A step and a plugin have process groups of their own, so that the group's signal does not reach them.
   const deaf = `trap '' INT; setsid sh -c 'echo $PPID $$ > pids; exec sleep 60'; sleep 60`;
 
-  needs("Linux", "setsid").it("leaves no step behind when pulumi does not end in its time", async () => {
-    const { code, alive } = await interrupted("SIGINT", deaf, { graceMs: 200 });
-    assert.deepEqual([code, alive], [130, 0]);
-    assert.ok(existsSync(join(dir, "stopped")));
-  });
+  needs("Linux", "setsid").it(
+    "kills pulumi and its step's process if pulumi does not end within the grace period",
+    async () => {
+      const { code, alive } = await interrupted("SIGINT", deaf, { graceMs: 200 });
+      assert.deepEqual([code, alive], [130, 0]);
+      assert.ok(existsSync(join(dir, "stopped")));
+    },
+  );
 
-  needs("Linux", "setsid").it("waits no longer when it is asked a second time", async () => {
+  needs("Linux", "setsid").it("kills pulumi and its step's process at once on a second signal", async () => {
     const { code, alive } = await interrupted("SIGINT", deaf, { again: true });
     assert.deepEqual([code, alive], [130, 0]);
   });
 
-  it("tells the user to delete only the namespaces that it has created on their own cluster", () =>
+  it("tells the user to delete only the namespaces that the rehearsal created, if it ran on the user's own cluster", () =>
     assert.match(
       whatIsLeft("kind-a"),
       /kubectl --context 'kind-a' delete namespace -l openbao-raft-migration\/created-by-rehearsal=true$/,
@@ -92,7 +96,7 @@ describe("a rehearsal that is interrupted in a stage", () => {
 describe("a program that starts pulumi on the throw-away cluster", () => {
   const root = PROJECT_ROOT;
   for (const program of ["rehearsal/rehearse.ts", "rehearsal/bench/bench.ts", "test/faults/cli.ts"]) {
-    it(`ends it on a signal: ${program} (F3)`, () => {
+    it(`installs the handler that ends pulumi on a signal: ${program} (F3)`, () => {
       const text = readFileSync(join(root, program), "utf8");
       assert.match(
         text,

@@ -1,4 +1,5 @@
-// Started by interrupt.test.ts as a process of its own: a rehearsal in the middle of a stage. Its pulumi is on PATH.
+// A rehearsal in the middle of a stage. interrupt.test.ts starts it as a separate process, with a fake pulumi
+// on PATH.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { endOnSignal, whatIsLeft } from "../../../rehearsal/scenarios/interrupt";

@@ -5,7 +5,7 @@ import { KindCluster, kindLacks } from "../../../rehearsal/scenarios/kind";
 import { tempFolder } from "../../support/tempFolder";
 import { waitFor } from "../../../rehearsal/cluster/waitFor";
 
-describe("the kind cluster of a rehearsal, with scripts in the place of kind and Docker", () => {
+describe("the rehearsal's kind cluster, with fake kind and Docker commands,", () => {
   const before = { ...process.env };
   let dir: string;
   const program = (name: string, text: string) =>
@@ -23,7 +23,7 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     Object.assign(process.env, before);
   });
 
-  it("is made and removed once, under a name and with a kubeconfig of its own", async () => {
+  it("is created and removed once, with its own name and its own kubeconfig", async () => {
     const cluster = new KindCluster(dir, () => undefined);
     await cluster.create();
     await Promise.all([cluster.remove(), cluster.remove()]);
@@ -36,12 +36,12 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     assert.ok(existsSync(/--config (\S+)/.exec(calls()[1]!)![1]!));
   });
 
-  it("is not removed by a run that has not begun to make it: it may be another run's", async () => {
+  it("is not removed by a run that never began to create it, because it may belong to another run", async () => {
     await new KindCluster(dir, () => undefined).remove();
     assert.equal(existsSync(join(dir, "kind.log")), false);
   });
 
-  it("fails with kind's own words, and names the command where the removal fails", async () => {
+  it("shows kind's own error if its creation fails, and the command to delete it if its removal fails", async () => {
     const lines: string[] = [];
     const cluster = new KindCluster(dir, (line) => lines.push(line));
     program("kind", '[ "$1" = delete ] || { echo "ERROR: no nodes"; exit 1; }; echo "ERROR: old"');
@@ -73,16 +73,16 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     assert.equal(lines.at(-1), "the kind cluster is removed");
   }
 
-  it("is removed only when Docker has made its nodes, if the run is interrupted before that", async () => {
+  it("is removed only after Docker has created its nodes, if the run is interrupted before that", async () => {
     const docker = "until [ -f interrupted ]; do sleep 0.05; done; echo worker > nodes";
     await interrupt(`cat ${recorded("preparing-nodes")}; ${docker}; echo " ✓ Preparing nodes"`, /Preparing/);
     assert.deepEqual(calls().slice(-2), [" ✓ Preparing nodes", "deleted"]);
   });
 
-  it("does not wait for the pull of its image after an interruption", () =>
+  it("is removed without waiting for the pull of the node image, if the run is interrupted", () =>
     interrupt(`head -3 ${recorded("no-network")}`, /Ensuring node image/));
 
-  it("is not called removed while kind still lists a node", async () => {
+  it("is not reported as removed while kind still lists a node", async () => {
     const lines: string[] = [];
     const cluster = new KindCluster(dir, (line) => lines.push(line));
     await cluster.create();
@@ -91,7 +91,7 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     assert.match(lines.at(-1)!, /could not remove its cluster/);
   });
 
-  it("gives Docker's reason if the image cannot be pulled", async () => {
+  it("fails with Docker's reason if the node image cannot be pulled", async () => {
     program("kind", `[ "$1" != create ] || { /bin/cat ${recorded("no-network")}; exit 1; }`);
     const cluster = new KindCluster(dir, () => undefined);
     await assert.rejects(
@@ -123,12 +123,12 @@ describe("the kind cluster of a rehearsal, with scripts in the place of kind and
     assert.equal(new KindCluster(dir, () => undefined).description(), "kind v0.33.0");
   });
 
-  it("finds Docker's error on standard output, too", () => {
+  it("reports Docker's permission error as a missing prerequisite, even if Docker prints it on standard output", () => {
     program("docker", 'echo Server:; echo "ERROR: permission denied while trying to connect"; exit 1');
     assert.match(kindLacks()[0]!.what, /permission/);
   });
 
-  it("lists a Docker that does not run beside a kind that is missing, each with a command", () => {
+  it("reports both a stopped Docker and a missing kind, each with a command that fixes it", () => {
     assert.deepEqual(kindLacks(), []);
     program("docker", "echo Cannot connect to the Docker daemon >&2; exit 1");
     rmSync(join(dir, "kind"));

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { dockerLack, kindFailure } from "../../../rehearsal/scenarios/kindErrors";
 
-describe("a failed docker info", () => {
+describe("the advice after a failed `docker info`", () => {
   const SOCKET = "unix:///var/run/docker.sock";
 
   for (const server of ["Docker daemon socket", "docker API"])
-    it(`leads to the group docker if the ${server} denies access`, () => {
+    it(`is to join the group docker if the ${server} denies access`, () => {
       const lack = dockerLack(
         `permission denied while trying to connect to the ${server} at ${SOCKET}`,
         "linux",
@@ -14,20 +14,20 @@ describe("a failed docker info", () => {
       assert.match(lack.what, /log out and in again/);
     });
 
-  it("leads to starting Docker only if it does not run, whatever else is denied", () => {
+  it("is to start Docker if the daemon is not running, even if access to another file is denied", () => {
     const output = `open /home/user/.docker/config.json: permission denied\nCannot connect to the Docker daemon at ${SOCKET}.`;
     assert.equal(dockerLack(output, "linux").command, "sudo systemctl start docker");
     assert.equal(dockerLack(output, "darwin").command, "open -a Docker");
   });
 
-  it("is quoted, or called silent, if the cause is another one", () => {
+  it("quotes Docker's output for any other cause, or says that Docker gave no answer", () => {
     const lack = dockerLack('context "gone": context not found\n', "linux");
     assert.deepEqual([lack.what.includes("context not found"), lack.command], [true, "docker info"]);
     assert.match(dockerLack("\n", "linux").what, /gave no answer/);
   });
 });
 
-describe("a failed kind create", () => {
+describe("the message after a failed `kind create`", () => {
   const CREATING = 'Creating cluster "c" ...\n ✓ Preparing nodes\n ✗ Starting control-plane\n';
 
   it("shows kind's ERROR line and kubeadm's error, without the Go stack or kubeadm's log", () => {
@@ -55,9 +55,9 @@ describe("a failed kind create", () => {
     ['failed to pull image "kindest/node": command "docker pull" failed', /could not pull kind's node image/],
     ["command failed\n\nCommand Output: write /var/lib: no space left on device", /docker system df/],
   ] as const)
-    it(`has a remedy for: ${error.split("\n").at(-1)}`, () =>
+    it(`has a remedy for the error: ${error.split("\n").at(-1)}`, () =>
       assert.match(kindFailure(`${CREATING}ERROR: failed to create cluster: ${error}\n`).at(-1)!, remedy));
 
-  it("shows the last lines if there is no ERROR line, without control characters", () =>
+  it("shows the last lines of the output, without control characters, if there is no ERROR line", () =>
     assert.deepEqual(kindFailure("panic: \u001b[2Jbroken\n"), ["  panic: ?[2Jbroken"]));
 });

@@ -5,19 +5,29 @@ import { clientBinaries } from "../../../rehearsal/tools/tools";
 
 const optionsOf = (words: string) => parseOptions(words.split(" ").filter(Boolean));
 
-describe("which cluster a rehearsal gets", () => {
+describe("the cluster that a rehearsal uses", () => {
   const laptop = { hasKind: true, canBuild: false, hasBuilt: false };
   const root = { hasKind: true, canBuild: true, hasBuilt: false };
 
   for (const [what, words, machine, expected] of [
-    ["kind on a laptop", "", laptop, true],
-    ["kind on a laptop that lacks it, so that the check names it", "", { ...laptop, hasKind: false }, true],
-    ["kind for root, too, also with another version", "--openbao 2.6.2", root, true],
-    ["the built one for root without kind", "", { ...root, hasKind: false }, false],
-    ["the built one where it is up", "", { ...root, hasBuilt: true }, false],
-    ["the built one for an option that needs it", "--flux", root, false],
-    ["the built one for a binary of the user's", "--openbao ./bao", root, false],
-    ["the one that is named", "--context mine", laptop, false],
+    ["kind on a laptop that cannot build a cluster", "", laptop, true],
+    [
+      "kind even on a laptop without kind, so that the check of the prerequisites reports kind as missing",
+      "",
+      { ...laptop, hasKind: false },
+      true,
+    ],
+    [
+      "kind even for root, who could build a cluster, and with another OpenBao version",
+      "--openbao 2.6.2",
+      root,
+      true,
+    ],
+    ["the self-built cluster for root, if kind is not installed", "", { ...root, hasKind: false }, false],
+    ["the self-built cluster if that is already running", "", { ...root, hasBuilt: true }, false],
+    ["the self-built cluster if an option such as --flux needs it", "--flux", root, false],
+    ["the self-built cluster if the user gives their own OpenBao binary", "--openbao ./bao", root, false],
+    ["the cluster that --context names", "--context mine", laptop, false],
   ] as const)
     it(`is ${what}`, () =>
       assert.equal(
@@ -35,7 +45,7 @@ describe("which cluster a rehearsal gets", () => {
     "--openbao ./bao",
     "--made-by ./bao --history upgraded",
   ])
-    it(`is not kind with ${words}, and the user reads why`, () => {
+    it(`is not kind with ${words}, and a message says why`, () => {
       const reason = new RegExp(`${words.split(" ")[0]} does not work with kind: it `);
       assert.throws(
         () => usesKind(optionsOf(words), assert.fail, laptop),
@@ -47,12 +57,12 @@ describe("which cluster a rehearsal gets", () => {
       assert.match(lines.join(), reason);
     });
 
-  it("needs gpg for --harden shares, so that the first check lists it", () => {
+  it("needs gpg beside the client tools with --harden shares, so that the check of the prerequisites lists it", () => {
     const options = parseOptions(["--context", "mine", "--harden", "shares:5/3"]);
     assert.deepEqual(binariesFor(options, []), [...clientBinaries, "gpg"]);
   });
 
-  it("needs only clients if it is not built", () => {
+  it("needs only the client tools if it is given with --context", () => {
     assert.deepEqual(binariesFor(parseOptions(["--context", "mine"]), []), clientBinaries);
   });
 });

@@ -8,11 +8,11 @@ import { OWN_LABELS } from "../../../rehearsal/objects/namespaces";
 import { FakeKube } from "../../support/fakes/fakeKube";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("a rehearsal on a cluster of the user's own (hazard I3: the wrong cluster)", () => {
+describe("a rehearsal on the user's own cluster (hazard I3: the wrong cluster)", () => {
   let dir: string;
   beforeEach(() => (dir = tempFolder("one-context")));
 
-  it("gives all that it starts a kubeconfig in which production is not even named", () => {
+  it("gives its child processes a private kubeconfig that has only the chosen context, and does not mention production", () => {
     const config = new KubeConfig();
     config.loadFromOptions({
       clusters: [
@@ -41,11 +41,11 @@ describe("a rehearsal on a cluster of the user's own (hazard I3: the wrong clust
   });
 
   for (const [what, labels, ours] of [
-    ["made by an earlier rehearsal", OWN_LABELS, true],
-    ["made by a rehearsal of release 1.4.0", { "openbao-raft-migration/rehearsal": "true" }, true],
-    ["of a Flux of the user's", { "app.kubernetes.io/part-of": "flux" }, false],
+    ["from an earlier rehearsal", OWN_LABELS, true],
+    ["from a rehearsal of release 1.4.0", { "openbao-raft-migration/rehearsal": "true" }, true],
+    ["from the user's own Flux", { "app.kubernetes.io/part-of": "flux" }, false],
   ] as const) {
-    it(`${ours ? "starts" : "never starts"} the stand-in for helm-controller where the definitions are ${what}`, async () => {
+    it(`${ours ? "starts" : "never starts"} the stand-in for helm-controller if the HelmRelease CRD is ${what}`, async () => {
       const kube = new FakeKube();
       kube.put(
         "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/helmreleases.helm.toolkit.fluxcd.io",

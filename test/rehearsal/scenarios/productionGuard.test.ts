@@ -55,20 +55,20 @@ describe("rehearse --like, before it touches a cluster", () => {
     return refuseProductionCluster(like, KIND_CONTEXT, new KindCluster(dir, () => undefined));
   }
 
-  it("refuses the built cluster if production runs on it, and only reads", async () => {
+  it("refuses the self-built cluster if production runs on it, and sends it only a read request", async () => {
     await assert.rejects(built("uid-1"), REFUSED);
     assert.deepEqual(methods, ["GET"]);
   });
 
-  it("refuses a kind cluster of the rehearsal's name, which it would delete", async () =>
+  it("refuses to delete a kind cluster of the rehearsal's name if production runs on it", async () =>
     assert.rejects(onKind(`echo '${await cluster("uid-1")}'`), REFUSED));
 
-  it("refuses the cluster of --context", async () => {
+  it("refuses the cluster that --context names if production runs on it", async () => {
     writeFileSync(join(dir, "config"), await cluster("uid-1"));
     await assert.rejects(refuseProductionCluster(like, "mine", undefined), REFUSED);
   });
 
-  it("accepts a throw-away cluster that is absent, another one, or down", async () => {
+  it("accepts a throw-away cluster that does not exist, is not production's, or does not answer", async () => {
     await refuseProductionCluster(like, undefined, undefined);
     await onKind("exit 1");
     assert.deepEqual(methods, []);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { installStandIn, isStandInInstalled } from "../../../rehearsal/tools/commandStandIn";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("laying the command plugin's stand-in", () => {
+describe("installing the stand-in for Pulumi's command plugin", () => {
   let folder: string;
   let launcher: string;
 
@@ -14,7 +14,7 @@ describe("laying the command plugin's stand-in", () => {
     launcher = join(folder, "pulumi-resource-command");
   });
 
-  it("leaves a launcher that starts in any folder name, and refuses a start by hand", () => {
+  it("writes a launcher that works in a folder with spaces and quotes, and that refuses to start without the engine's address", () => {
     assert.equal(isStandInInstalled(launcher), false);
     installStandIn(launcher);
     assert.equal(isStandInInstalled(launcher), true);
@@ -23,7 +23,7 @@ describe("laying the command plugin's stand-in", () => {
     assert.equal(run.status, 1);
   });
 
-  it("replaces what was laid from other sources, and leaves no trace of it", () => {
+  it("replaces a stand-in that was built from other sources, and removes its old bundle", () => {
     writeFileSync(join(folder, "stand-in-0123456789abcdef.cjs"), "");
     writeFileSync(
       launcher,

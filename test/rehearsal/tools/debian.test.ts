@@ -8,8 +8,9 @@ import { ensureTools } from "../../../rehearsal/tools/tools";
 import { bundledScript } from "../../support/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
 
-// Stands for apt-get: notes whether daemons were forbidden, and hangs in "install" while the file "hold" is there. With
-// the file "dpkg" it is in a package, and hears SIGINT only afterwards, as apt does.
+// A fake apt-get. It records whether daemons were forbidden, and hangs in "install" while the file "hold"
+// exists. If the file "dpkg" exists, it acts as apt does in the middle of a package, and finishes that
+// package despite SIGINT.
 const FAKE_APT = `#!/bin/sh
 dir=$(dirname "$0")
 if [ -f "$dir/dpkg" ]; then trap 'echo asked >> "$dir/calls"' INT; fi
@@ -19,7 +20,7 @@ echo "$1 ended" >> "$dir/calls"
 `;
 const FAKE_OPENSSL = "#!/bin/sh\necho OpenSSL 3.0.0\n";
 
-describe("the policy that keeps packages from starting daemons", () => {
+describe("the policy-rc.d file that keeps Debian packages from starting daemons", () => {
   const before = { ...process.env };
   let dir: string;
   let bin: string;
@@ -54,7 +55,7 @@ describe("the policy that keeps packages from starting daemons", () => {
     return existsSync(path) ? readFileSync(path, "utf8").split("\n").slice(0, -1) : [];
   }
 
-  /** An installation that is in its middle. */
+  /** Starts an installation, and returns while it is still running. */
   async function installing(...args: string[]) {
     writeFileSync(join(bin, "hold"), "");
     const script = bundledScript(join(__dirname, "installFake.ts"), "rehearsal/tools");
@@ -69,7 +70,7 @@ describe("the policy that keeps packages from starting daemons", () => {
     return { run, ended, said: () => said };
   }
 
-  /** Ends an installation in its middle. */
+  /** Interrupts a running installation with the signal. */
   async function endedBy(signal: NodeJS.Signals): Promise<void> {
     const { run, ended } = await installing();
     run.kill(signal);
@@ -77,20 +78,20 @@ describe("the policy that keeps packages from starting daemons", () => {
     rmSync(join(bin, "hold"));
   }
 
-  it("is gone after an installation", async () => {
+  it("exists during an installation, and is removed afterwards", async () => {
     await installPackages(["etcd-server"], () => undefined);
     assert.deepEqual(calls(), ["update forbidden", "update ended", "install forbidden", "install ended"]);
     assert.equal(existsSync(policy), false);
   });
 
   for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    it(`does not outlive an installation that ${signal} ends: no daemon would start on this machine again`, async () => {
+    it(`is removed if ${signal} interrupts the installation, so that daemons can start on the machine again`, async () => {
       await endedBy(signal);
       assert.equal(existsSync(policy), false);
     });
   }
 
-  it("stays until dpkg has ended its package after SIGTERM: cut off, it would leave it half-configured", async () => {
+  it("stays after SIGTERM until dpkg has finished its package, which would otherwise be left half-configured", async () => {
     writeFileSync(join(bin, "dpkg"), "");
     const { run, ended, said } = await installing();
     run.kill("SIGTERM");
@@ -103,7 +104,7 @@ describe("the policy that keeps packages from starting daemons", () => {
     assert.match(said(), /SIGTERM: waiting for apt and dpkg to end/);
   });
 
-  it("stays with a dpkg that does not end in its time, whose packages could start daemons yet", async () => {
+  it("stays if dpkg does not end within the time limit, because its packages could still start daemons", async () => {
     writeFileSync(join(bin, "dpkg"), "");
     const { run, ended, said } = await installing("200");
     run.kill("SIGTERM");
@@ -114,20 +115,20 @@ describe("the policy that keeps packages from starting daemons", () => {
     await until(() => calls().includes("install ended"), "apt ended");
   });
 
-  it("is taken away by the next run after a kill, even when no tool is missing then", async () => {
+  it("is removed by the next run after a kill, even if that run has no tool to install", async () => {
     await endedBy("SIGKILL");
     assert.equal(existsSync(policy), true);
     await ensureTools(() => undefined, ["openssl"]);
     assert.equal(existsSync(policy), false);
   });
 
-  it("is taken away by the next installation after a kill", async () => {
+  it("is removed by the next installation after a kill", async () => {
     await endedBy("SIGKILL");
     await installPackages(["etcd-server"], () => undefined);
     assert.equal(existsSync(policy), false);
   });
 
-  it("of the user's own is kept", async () => {
+  it("is left unchanged if it is the user's own file", async () => {
     writeFileSync(policy, "#!/bin/sh\nexit 101\n");
     await installPackages(["etcd-server"], () => undefined);
     await ensureTools(() => undefined, ["openssl"]);

@@ -13,7 +13,7 @@ const PULUMI = `[ "$1" != version ] || { echo v3.259.0; exit; }
 to="$PULUMI_HOME/plugins/resource-$4-v$5"; mkdir -p "$to"; echo '#!/bin/sh' > "$to/pulumi-resource-$4"; chmod +x "$to"/*`;
 const PLUGINS = ["pulumi-resource-kubernetes", "pulumi-resource-command"];
 
-describe("tools that another program fetches", () => {
+describe("downloading the rehearsal's tools", () => {
   const before = { ...process.env };
   let dir: string;
   let lines: string[];
@@ -39,7 +39,7 @@ describe("tools that another program fetches", () => {
     Object.assign(process.env, before);
   });
 
-  it("takes Helm from conda-forge alone, in its pinned version, without Go, and once", async () => {
+  it("fetches the pinned version of Helm from conda-forge only, without Go, and only once", async () => {
     assert.equal(lackingTools(["helm"]).length, 1);
     program("micromamba", MICROMAMBA);
     assert.deepEqual(lackingTools(["helm"]), []);
@@ -52,7 +52,7 @@ describe("tools that another program fetches", () => {
     assert.match(toolPath("helm"), /tools\/helm-3\.19\.0\/helm$/);
   });
 
-  needs("Linux").it("builds it where micromamba fails, and keeps that build", async () => {
+  needs("Linux").it("builds Helm with Go if micromamba fails, and keeps using that build", async () => {
     program("micromamba", "echo no such package; exit 1");
     program("go", GO);
     await ensureTools(log, ["helm"]);
@@ -62,7 +62,7 @@ describe("tools that another program fetches", () => {
     assert.match(toolPath("helm"), /tools\/helm-3\.19\.5\/helm$/);
   });
 
-  it("takes Argo CD only from conda-forge, and leaves it to its stand-in where that fails", async () => {
+  it("fetches Argo CD only from conda-forge, and continues without it if that fails, so that its stand-in is used", async () => {
     program("argocd", "echo v3.4.3");
     program("micromamba", "echo no such package; exit 1");
     await ensureTools(log, ["argocd"]);
@@ -74,7 +74,7 @@ describe("tools that another program fetches", () => {
     assert.match(toolPath("argocd"), /tools\/argocd-cli-3\.4\.3\/argocd$/);
   });
 
-  it("lets the user's Pulumi install both plugins", async () => {
+  it("lets the user's Pulumi install the kubernetes and command plugins", async () => {
     program("pulumi", PULUMI);
     await ensureTools(log, PLUGINS);
     assert.match(
@@ -84,14 +84,14 @@ describe("tools that another program fetches", () => {
     assert.equal(commandPlugin(), "real");
   });
 
-  it("names the command where Pulumi is told to install no plugin by itself", async () => {
+  it("fails with the command that installs a plugin, if Pulumi's automatic plugin installation is disabled", async () => {
     program("pulumi", PULUMI);
     process.env["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"] = "true";
     await assert.rejects(ensureTools(log, PLUGINS), /pulumi plugin install resource kubernetes 4\.25\.0/);
     assert.doesNotMatch(calls("pulumi"), /install/);
   });
 
-  it("asks only for Pulumi where that is missing, since it brings the rest", () => {
+  it("reports only Pulumi as missing if Pulumi is absent, because it provides the language host and the plugins", () => {
     const lacks = lackingTools(["pulumi", "pulumi-language-nodejs", ...PLUGINS]);
     assert.deepEqual(
       lacks.map(({ what }) => what),

@@ -13,10 +13,10 @@ import { partOf } from "../../../rehearsal/tools/toolList";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("the launcher of the language host that this project builds", () => {
+describe("the launcher of the self-built Pulumi language host", () => {
   keepEnvironment("XDG_CACHE_HOME", "PATH");
 
-  it("turns TypeScript off only for a project that says so", () => {
+  it("passes -typescript=false only for a project whose Pulumi.yaml turns TypeScript off", () => {
     const [cache, { PATH }] = [tempFolder("it's"), process.env];
     Object.assign(process.env, { XDG_CACHE_HOME: cache, PATH: cache });
     const folder = partDir(partOf("pulumi-language-nodejs"));

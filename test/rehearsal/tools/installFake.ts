@@ -1,4 +1,5 @@
-// Started by daemonPolicy.test.ts as a process of its own, so that it can be ended in the middle of an installation.
+// debian.test.ts starts this file as a separate process, so that it can end the process in the middle of an
+// installation.
 import { installPackages } from "../../../rehearsal/tools/debian";
 import { releaseOnSignal } from "../../../rehearsal/tools/releaseOnSignal";
 

@@ -12,7 +12,7 @@ const SIGNING = "[commit]\ngpgsign = true\n[gpg]\nprogram = false\n";
 
 /** Each function writes the user's files into `home`, and returns the user's variables. */
 const SETTINGS: Record<string, (home: string) => NodeJS.ProcessEnv | void> = {
-  "signing in ~/.gitconfig": (home) => writeFileSync(join(home, ".gitconfig"), SIGNING),
+  "commit signing in ~/.gitconfig": (home) => writeFileSync(join(home, ".gitconfig"), SIGNING),
   "a hook in ~/.config/git/config": (home) => {
     putHook(home, "pre-commit", "exit 1");
     writeFileSync(join(home, ".config/git/config"), `[core]\nhooksPath = ${home}/hooks\n`);
@@ -20,12 +20,14 @@ const SETTINGS: Record<string, (home: string) => NodeJS.ProcessEnv | void> = {
   "~/.config/git/ignore": (home) => writeFileSync(join(home, ".config/git/ignore"), "*.yaml\n"),
   "~/.config/git/attributes": (home) =>
     writeFileSync(join(home, ".config/git/attributes"), "*.yaml working-tree-encoding=UTF-16\n"),
-  "the system's config": (home) => {
+  "the system-wide Git config": (home) => {
     writeFileSync(join(home, "system"), SIGNING);
     return { GIT_CONFIG_SYSTEM: join(home, "system") };
   },
-  "config in variables": () => ({ GIT_CONFIG_PARAMETERS: "'commit.gpgsign=true' 'gpg.program=false'" }),
-  "another GIT_ variable": () => ({ GIT_COMMITTER_DATE: "no date" }),
+  "Git config in environment variables": () => ({
+    GIT_CONFIG_PARAMETERS: "'commit.gpgsign=true' 'gpg.program=false'",
+  }),
+  "an environment variable such as GIT_COMMITTER_DATE": () => ({ GIT_COMMITTER_DATE: "no date" }),
 };
 
 describe("stage land with the user's Git settings", () => {
@@ -36,7 +38,7 @@ describe("stage land with the user's Git settings", () => {
   });
 
   for (const [name, apply] of Object.entries(SETTINGS))
-    it(`ignores ${name} in a rehearsal, and not in a real migration`, async () => {
+    it(`ignores ${name} in a rehearsal, but not in a real migration`, async () => {
       const [rehearsed, real] = [await LandingCheckout.make(), await LandingCheckout.make()];
       const objects = [networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress"])];
       const networkPolicy = { file: RAFT_POLICY_FILE, objects };

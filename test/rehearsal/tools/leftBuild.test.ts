@@ -8,7 +8,7 @@ import { holderOf } from "../../../rehearsal/tools/lock";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
-needs("Linux").describe("a build that a killed run left", () => {
+needs("Linux").describe("a tool's build process that a killed run left behind", () => {
   let dir: string;
   let note: string;
   const started: ChildProcess[] = [];
@@ -35,7 +35,7 @@ needs("Linux").describe("a build that a killed run left", () => {
     return child as ChildProcess & { pid: number };
   }
 
-  it("is ended, and is told by its process id", async () => {
+  it("is ended with SIGTERM by the next run, which logs its process id", async () => {
     const child = await running("");
     const lines: string[] = [];
     noteBuild(note, child.pid);
@@ -46,7 +46,7 @@ needs("Linux").describe("a build that a killed run left", () => {
     assert.equal(existsSync(note), false);
   });
 
-  it("is killed when it does not end in its time", async () => {
+  it("is killed with SIGKILL if it does not end within the time limit", async () => {
     const child = await running('process.on("SIGTERM", () => {})');
     noteBuild(note, child.pid);
     const ended = once(child, "exit");
@@ -54,7 +54,7 @@ needs("Linux").describe("a build that a killed run left", () => {
     assert.deepEqual(await ended, [null, "SIGKILL"]);
   });
 
-  it("never costs another process that has its id by now", async () => {
+  it("is not confused with another process that has reused its process id", async () => {
     const child = await running("");
     writeFileSync(note, JSON.stringify({ ...holderOf(child.pid), startTime: "1" }));
     await endLeftBuild(note, () => assert.fail("nothing is left"));
@@ -62,6 +62,6 @@ needs("Linux").describe("a build that a killed run left", () => {
     assert.doesNotThrow(() => process.kill(child.pid, 0));
   });
 
-  it("is not looked for when no run was killed", () =>
+  it("is neither ended nor reported if no build was recorded", () =>
     endLeftBuild(note, () => assert.fail("nothing is left")));
 });

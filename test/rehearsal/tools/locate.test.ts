@@ -7,7 +7,7 @@ import { partOf, type ToolPart } from "../../../rehearsal/tools/toolList";
 import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 
-describe("finding tools", () => {
+describe("the search for the rehearsal's tools", () => {
   keepEnvironment("PATH", "XDG_CACHE_HOME", "HOME", "PULUMI_HOME");
   let dir: string;
   let bin: string;
@@ -27,19 +27,19 @@ describe("finding tools", () => {
     return path;
   }
 
-  it("uses what is on PATH in a fitting version before the cache", () => {
+  it("prefers a suitable version on PATH to the one in the cache", () => {
     fake(join(partDir(partOf("helm")), "helm"));
     const own = fake(join(bin, "helm"), "v3.18.0");
     assert.equal(toolPath("helm"), own);
   });
 
-  it("uses the cache when PATH has another version", () => {
+  it("uses the cache if the version on PATH is not suitable", () => {
     const built = fake(join(partDir(partOf("bao")), "bao"));
     fake(join(bin, "bao"), "OpenBao v2.5.0");
     assert.equal(toolPath("bao"), built);
   });
 
-  it("tells which unfit version was seen when there is no other", () => {
+  it("reports the unsuitable version that it found, if there is no other", () => {
     const own = fake(join(bin, "bao"), "OpenBao v2.5.0");
     assert.deepEqual(locate(partOf("bao")), {
       found: undefined,
@@ -47,21 +47,21 @@ describe("finding tools", () => {
     });
   });
 
-  it("takes a part of several binaries only whole", () => {
+  it("accepts a tool that consists of several binaries only if all of them are present", () => {
     for (const name of partOf("kubelet").binaries.slice(1)) fake(join(bin, name), "Kubernetes v1.34.1");
     assert.equal(locate(partOf("kubelet")).found, undefined);
     fake(join(bin, "kube-apiserver"), "Kubernetes v1.34.1");
     assert.equal(locate(partOf("kubelet")).found?.version, "1.34.1");
   });
 
-  it("takes a language host from PATH only beside the CLI that is used", () => {
+  it("accepts a Pulumi language host from PATH only if it is beside the Pulumi CLI in use", () => {
     fake(join(bin, "pulumi-language-nodejs"));
     assert.equal(locate(partOf("pulumi-language-nodejs")).found, undefined);
     fake(join(bin, "pulumi"), "v3.260.1");
     assert.equal(toolPath("pulumi-language-nodejs"), join(bin, "pulumi-language-nodejs"));
   });
 
-  it("takes a plugin of the user's in the wanted version, and no other", () => {
+  it("accepts the user's Pulumi plugin only in the required version", () => {
     const name = "pulumi-resource-kubernetes";
     fake(join(dir, ".pulumi", "plugins", "resource-kubernetes-v4.24.0", name));
     assert.equal(locate(partOf(name)).found, undefined);
@@ -69,27 +69,27 @@ describe("finding tools", () => {
     assert.equal(toolPath(name), own);
   });
 
-  it("still takes the user's plugin in a process that runs with the project's Pulumi home", () => {
+  it("still finds the user's Pulumi plugin if PULUMI_HOME points to the project's own Pulumi home", () => {
     process.env["PULUMI_HOME"] = pulumiHome();
     const name = "pulumi-resource-command";
     const own = fake(join(dir, ".pulumi", "plugins", "resource-command-v1.2.1", name));
     assert.equal(toolPath(name), own);
   });
 
-  it("rejects a busybox that would not run alone in an image", () => {
+  it("rejects a busybox that is not statically linked, because it would not run in an image", () => {
     const part: ToolPart = { ...partOf("busybox"), name: "busybox-under-test", alsoIn: [] };
     copyFileSync(process.execPath, join(bin, "busybox"));
     assert.equal(locate(part).unfit?.why, "it is not static");
   });
 
-  it("tells what to run when a tool is missing", () => {
+  it("says which command to run if a tool is missing", () => {
     assert.throws(
       () => toolPath("coredns"),
       /"coredns" \(coredns >=1\.11\.0 <2\) was not found\. Run: npm run tools/,
     );
   });
 
-  it("prints part, wanted, found and from where, and marks what is missing", () => {
+  it("prints a table with each tool's wanted version, found version and location, and marks missing tools", () => {
     fake(join(bin, "helm"), "v3.18.0");
     const rows = toolRows([partOf("helm"), partOf("coredns")]);
     assert.deepEqual(

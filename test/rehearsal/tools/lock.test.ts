@@ -8,7 +8,7 @@ import { takeLock, thisProcess } from "../../../rehearsal/tools/lock";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
-describe("the lock of the tools build", () => {
+describe("the lock on the build of the rehearsal's tools", () => {
   let dir: string;
   let path: string;
 
@@ -17,14 +17,14 @@ describe("the lock of the tools build", () => {
     path = join(dir, "tools.lock");
   });
 
-  it("names its holder and leaves nothing when freed", async () => {
+  it("records the process that holds it, and leaves no file when it is released", async () => {
     const release = await takeLock(path);
     assert.deepEqual(JSON.parse(readFileSync(path, "utf8")), thisProcess());
     release();
     assert.deepEqual(readdirSync(dir), []);
   });
 
-  it("waits for a living holder and tells who it is", async () => {
+  it("waits while a running process holds it, and reports that process", async () => {
     const release = await takeLock(path);
     const waitedFor: number[] = [];
     const second = takeLock(path, { onWait: (holder) => (waitedFor.push(holder.pid), release()), pollMs: 1 });
@@ -32,7 +32,7 @@ describe("the lock of the tools build", () => {
     assert.deepEqual(waitedFor, [process.pid]);
   });
 
-  it("gives up after its bound, with the holder's process id", async () => {
+  it("fails after its time limit, and names the holder's process id", async () => {
     await takeLock(path);
     await assert.rejects(
       takeLock(path, { timeoutMs: 1, pollMs: 2 }),
@@ -40,20 +40,21 @@ describe("the lock of the tools build", () => {
     );
   });
 
-  it("takes over from a holder that is dead", async () => {
+  it("is taken over if its holder is dead", async () => {
     writeFileSync(path, JSON.stringify({ pid: 2 ** 22 + 1, startTime: "1" }));
     (await takeLock(path))();
     assert.equal(existsSync(path), false);
   });
 
-  needs("Linux").it("takes over when the holder's process id belongs to a later process", async () => {
+  needs("Linux").it("is taken over if another process has reused its holder's process id", async () => {
     writeFileSync(path, JSON.stringify({ ...thisProcess(), startTime: "1" }));
     (await takeLock(path))();
     assert.equal(existsSync(path), false);
   });
 
-  needs("Linux").it("takes over from a zombie, which nobody may ever collect", async () => {
-    // The child ends when `exec` has put a program in the shell's place that knows of no child and waits for none.
+  needs("Linux").it("is taken over if its holder is a zombie process", async () => {
+    // The child ends only after `exec` has replaced the shell with `sleep`, which never reaps it. So it
+    // becomes a zombie.
     const parent = spawn("/bin/sh", ["-c", "cat <&3 >/dev/null & echo $!; exec sleep 30"], {
       stdio: ["ignore", "pipe", "ignore", "pipe"],
     });
@@ -75,7 +76,7 @@ describe("the lock of the tools build", () => {
     }
   });
 
-  it("lets only one of many at a time in, also over a dead holder", async () => {
+  it("admits only one of many concurrent callers at a time, even if they start from a half-written lock file", async () => {
     writeFileSync(path, "half-written");
     let inside = 0;
     await Promise.all(

@@ -1,4 +1,5 @@
-// Started by ensureTools.test.ts as a process of its own, so that it can be ended in the middle of a build.
+// tools.test.ts starts this file as a separate process, so that it can end the process in the middle of a
+// build.
 import { ensureTools } from "../../../rehearsal/tools/tools";
 
 void ensureTools((line) => console.log(line), ["coredns"]);

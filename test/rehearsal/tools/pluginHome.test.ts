@@ -10,7 +10,7 @@ describe("the command plugin in the project's Pulumi home", () => {
   let cache: string;
   beforeEach(() => (process.env["XDG_CACHE_HOME"] = cache = tempFolder("plugins")));
 
-  it("is missing where its user has removed the real one that it was linked to", () => {
+  it("counts as missing if it is a link to a real plugin that the user has removed", () => {
     const folder = join(cache, "openbao-raft-migration/pulumi-home/plugins/resource-command-v1.2.1");
     mkdirSync(folder, { recursive: true });
     symlinkSync(join(cache, "gone"), join(folder, "pulumi-resource-command"));

@@ -6,10 +6,10 @@ import { needs } from "../../support/needs";
 
 for (const [how, proc] of [
   ["/proc", "/proc"],
-  ["ps, where there is no /proc", "/nowhere"],
+  ["ps on a system without /proc", "/nowhere"],
 ])
-  needs(proc === "/proc" ? "Linux" : "ps").describe(`the processes of this machine by ${how}`, () => {
-    it("has a child's command and its children, and neither once it has ended", async () => {
+  needs(proc === "/proc" ? "Linux" : "ps").describe(`the process table, as read with ${how},`, () => {
+    it("shows a process's command and its descendants, and neither after the process has ended", async () => {
       const child = spawn("/bin/sh", ["-c", "exec 3<&0; cat <&3 & echo $!; wait", "marked-child"]);
       const [printed] = (await once(child.stdout, "data")) as [Buffer];
       try {

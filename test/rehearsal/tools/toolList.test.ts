@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { unobtainableTools, missingToolsMessage } from "../../../rehearsal/tools/tools";
 import { clientBinaries, partOf, toolList } from "../../../rehearsal/tools/toolList";
 
-describe("what cannot be made on a machine", () => {
-  it("is listed whole, each with its reason, and with the way to an own cluster", () => {
+describe("the list of tools that cannot be built or installed on a machine", () => {
+  it("names every such tool with its reason, and suggests --context with the user's own cluster", () => {
     const message = missingToolsMessage(
       unobtainableTools([partOf("bao"), partOf("etcd")], { go: "no Go", debian: "no root" }),
     );
@@ -14,15 +14,15 @@ describe("what cannot be made on a machine", () => {
     assert.match(message, /--context NAME/);
   });
 
-  it("is nothing when only parts are missing that can be made", () => {
+  it("is empty if every missing tool can be built or installed", () => {
     assert.deepEqual(unobtainableTools([partOf("bao")], { debian: "no root" }), []);
   });
 
-  it("is everything on another system", () => {
+  it("contains every tool on an unsupported operating system", () => {
     assert.equal(unobtainableTools(toolList, { platform: "this system is darwin" }).length, toolList.length);
   });
 
-  it("has a command for each client, and asks a Mac for neither Linux nor --context", () => {
+  it("has an install command for each client tool, and mentions neither Linux nor --context if only clients are missing", () => {
     const lacks = unobtainableTools(clientBinaries.map(partOf), { platform: "Linux is needed" });
     assert.deepEqual(
       lacks.filter(({ command }) => command === undefined),
@@ -33,8 +33,8 @@ describe("what cannot be made on a machine", () => {
   });
 });
 
-describe("the Helm of a rehearsal", () => {
-  it("is 3.17 or newer, or 4", () => {
+describe("the Helm version that a rehearsal accepts", () => {
+  it("is 3.17 or newer, including version 4", () => {
     const fits = ["3.16.4", "3.17.0", "4.2.0"].map((version) => partOf("helm").fit.accepts(version));
     assert.deepEqual(fits, [false, true, true]);
   });

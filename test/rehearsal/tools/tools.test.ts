@@ -9,7 +9,7 @@ import { bundledScript } from "../../support/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
-// Stands for the real go: notes how it was called, and builds when the file "hold" is not there.
+// A fake go. It records its calls, and finishes a build only when the file "hold" does not exist.
 const FAKE_GO = `#!/bin/sh
 dir=$(dirname "$0")
 if [ "$1" = version ]; then echo "go version go1.26.0 linux/amd64"; exit 0; fi
@@ -22,7 +22,7 @@ printf '#!/bin/sh\\necho CoreDNS-1.13.1\\n' > "$2"
 chmod +x "$2"
 `;
 
-needs("Linux").describe("making a missing tool", () => {
+needs("Linux").describe("building a missing tool of the rehearsal", () => {
   const before = { ...process.env };
   let dir: string;
   let bin: string;
@@ -41,21 +41,21 @@ needs("Linux").describe("making a missing tool", () => {
     });
   });
   afterEach(() => {
-    // Not a new object in its place: os.homedir() and child processes look at the real environment.
+    // process.env is changed in place, because os.homedir() and child processes read the real environment.
     for (const name of Object.keys(process.env)) if (!(name in before)) delete process.env[name];
     Object.assign(process.env, before);
   });
 
   function calls(): string[] {
     const path = join(bin, "calls");
-    // The shell makes the file before it writes the line.
+    // The shell creates the file before it writes the line, so only complete lines count.
     return existsSync(path) ? readFileSync(path, "utf8").split("\n").slice(0, -1) : [];
   }
   function cached(): string[] {
     return readdirSync(join(dir, "cache", "openbao-raft-migration", "tools", "coredns-1.13.1")).sort();
   }
 
-  it("builds it into the cache with the pinned flags, tells how far it is, and does nothing the second time", async () => {
+  it("builds the tool into the cache with the pinned flags, reports its progress, and does nothing the second time", async () => {
     const lines: string[] = [];
     await ensureTools((line) => lines.push(line), ["coredns"]);
     assert.match(lines[0] ?? "", /^Building 1 of 1: coredns 1\.13\.1/);
@@ -71,7 +71,7 @@ needs("Linux").describe("making a missing tool", () => {
     );
   });
 
-  it("keeps a user's GOFLAGS, except the one that would bypass the pinned sums", async () => {
+  it("keeps the user's GOFLAGS, except -mod, which would bypass the pinned checksums", async () => {
     await ensureTools(() => undefined, ["coredns"]);
     assert.match(calls()[0] ?? "", /GOFLAGS=-buildvcs=false CGO/);
   });
@@ -89,7 +89,7 @@ needs("Linux").describe("making a missing tool", () => {
   });
 
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
-    it(`leaves no half binary when it is ended by ${signal}, and starts again next time`, async () => {
+    it(`leaves no partial binary if the run is ended by ${signal}, and builds again in the next run`, async () => {
       writeFileSync(join(bin, "hold"), "");
       const run = spawn(
         process.execPath,
@@ -106,7 +106,8 @@ needs("Linux").describe("making a missing tool", () => {
       await ended;
       assert.ok(!cached().includes("coredns"));
       const firstEnded = (): boolean => !isAlive(first);
-      // A run that is asked to end takes its build with it; a killed one cannot, so the next run must.
+      // After SIGTERM, a run ends its own build. After SIGKILL it cannot, so the next run must end that
+      // build.
       if (signal === "SIGTERM") await until(firstEnded, "the build ended with its run");
       else assert.equal(firstEnded(), false);
       const lines: string[] = [];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { anyVersion, between, exactly, sameMinor, versionIn } from "../../../rehearsal/tools/versionFit";
 
-describe("version fitting", () => {
+describe("the check of a tool's version", () => {
   const answers: readonly [answer: string, version: string][] = [
     ["Kubernetes v1.34.4", "1.34.4"],
     ["OpenBao v2.4.0 (f9407a27fbee), built 2025-08-28T20:23:15Z", "2.4.0"],
@@ -15,10 +15,10 @@ describe("version fitting", () => {
     it(`reads ${version} from "${answer.split("\n")[0]}"`, () => assert.equal(versionIn(answer), version));
   }
 
-  it("reads nothing from an answer without a version", () =>
+  it("reads no version from output that contains none", () =>
     assert.equal(versionIn("flag provided but not defined"), undefined));
 
-  it("accepts another patch of the same minor and no other minor", () => {
+  it("accepts another patch release of the required minor version, but no other minor or major version", () => {
     const fit = sameMinor("1.34.4");
     assert.equal(fit.accepts("1.34.0"), true);
     assert.equal(fit.accepts("1.33.4"), false);
@@ -32,7 +32,7 @@ describe("version fitting", () => {
     assert.equal(fit.accepts("4.0.0"), false);
   });
 
-  it("accepts an unreadable version only where any version will do", () => {
+  it("accepts an unreadable version only if any version is allowed", () => {
     assert.equal(anyVersion.accepts(undefined), true);
     for (const fit of [sameMinor("1.0"), between("1", "2"), exactly("1.2.1")])
       assert.equal(fit.accepts(undefined), false);

@@ -9,19 +9,19 @@ import { tempFolder } from "../../../support/tempFolder";
 
 const SECRET = "canary-7Qk/2+x=end";
 
-describe("the leak scan", () => {
+describe("the rehearsal's scan for leaked secrets", () => {
   let dir: string;
   beforeEach(() => (dir = tempFolder("leak-scan")));
 
   for (const [what, text] of [
-    ["plain", `a ${SECRET} b`],
-    ["base64", Buffer.from(SECRET).toString("base64")],
-    ["base64 inside other text", Buffer.from(`{"key":"${SECRET}"}`).toString("base64")],
-    ["base64 of the URL's alphabet", Buffer.from(`{"key":"${SECRET}"}`).toString("base64url")],
-    ["hex", Buffer.from(SECRET).toString("hex")],
-    ["hex in capitals", Buffer.from(SECRET).toString("hex").toUpperCase()],
+    ["as plain text", `a ${SECRET} b`],
+    ["as base64", Buffer.from(SECRET).toString("base64")],
+    ["as base64 inside other text", Buffer.from(`{"key":"${SECRET}"}`).toString("base64")],
+    ["as URL-safe base64", Buffer.from(`{"key":"${SECRET}"}`).toString("base64url")],
+    ["as hex", Buffer.from(SECRET).toString("hex")],
+    ["as upper-case hex", Buffer.from(SECRET).toString("hex").toUpperCase()],
     ["with escaped slashes", `"${SECRET.replaceAll("/", "\\/")}"`],
-    ["URL-escaped", encodeURIComponent(SECRET)],
+    ["with URL escapes", encodeURIComponent(SECRET)],
   ] as const) {
     it(`finds a secret written ${what}`, () => {
       writeFileSync(join(dir, "file"), text);
@@ -30,13 +30,13 @@ describe("the leak scan", () => {
   }
 
   for (const shift of [0, 1, 2])
-    it(`finds the mark of each generated value in base64 at alignment ${shift}, by what the scans of the cluster look for`, () => {
+    it(`finds the canary marker of generated values in base64 text, at byte alignment ${shift}`, () => {
       const text = Buffer.from(`${"y".repeat(shift)}${CANARY}secret-0123`).toString("base64");
       writeFileSync(join(dir, "file"), `{"data":"${text}"}`);
       assert.deepEqual(filesWith(encodingsOf(CANARY), [dir]), [join(dir, "file")]);
     });
 
-  it("takes no other bird for the mark", () => {
+  it("does not mistake ordinary text with the word canary for the marker", () => {
     writeFileSync(join(dir, "file"), Buffer.from("a canary bird, and a canaryseed").toString("base64"));
     assert.deepEqual(filesWith(encodingsOf(CANARY), [dir]), []);
   });
@@ -46,12 +46,12 @@ describe("the leak scan", () => {
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [join(dir, "file.gz")]);
   });
 
-  it("finds a secret in a gzip file without its end, as a killed writer leaves it", () => {
+  it("finds a secret in a truncated gzip file, as a killed writer leaves it", () => {
     writeFileSync(join(dir, "file.gz"), gzipSync(`a ${SECRET} b`).subarray(0, -8));
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [join(dir, "file.gz")]);
   });
 
-  it("finds a secret in an object of Git, which is compressed", () => {
+  it("finds a secret in a compressed Git object", () => {
     const git = (...args: string[]) => execFileSync("git", ["-C", dir, ...args], { input: `a ${SECRET} b` });
     execFileSync("git", ["init", "-q", dir]);
     const id = git("hash-object", "-w", "--stdin").toString().trim();
@@ -60,7 +60,7 @@ describe("the leak scan", () => {
     ]);
   });
 
-  it("finds a secret that lies across two pieces of a large file", () => {
+  it("finds a secret that spans two chunks of a large file", () => {
     writeFileSync(join(dir, "log"), `${"x".repeat((4 << 20) - 5)}${SECRET}${"y".repeat(1000)}`);
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [join(dir, "log")]);
   });
@@ -74,7 +74,7 @@ describe("the leak scan", () => {
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir], removeFirst), [join(dir, "b")]);
   });
 
-  it("fails for a root that does not exist, because the search would prove nothing", () => {
+  it("fails if a folder to search does not exist, because the search would prove nothing", () => {
     assert.throws(() => filesWith(encodingsOf(SECRET), [join(dir, "missing")]), /ENOENT/);
   });
 

@@ -8,8 +8,8 @@ import { STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
 import { tempFolder } from "../../../support/tempFolder";
 import { revealed } from "../../../support/fixtures/concealedKeys";
 
-describe("the search for the keys of a rehearsal's key file", () => {
-  it("finds a share, the combined key and a copy of the file in Secrets", async () => {
+describe("the rehearsal's search for keys that have leaked from its key file", () => {
+  it("finds Kubernetes Secrets that contain a key share, the combined key or a copy of the file", async () => {
     const shares = keyShares().map((share) => Buffer.from(share, "hex").toString("base64"));
     const token = "s.0123456789abcdefghijklmn";
     const file = writeKeyFile({ shares, recovery: [], token }, tempFolder("rehearsed-keys"));

@@ -34,16 +34,16 @@ describe("the rehearsal's Git server", () => {
     await server.stop();
   });
 
-  // Not execFileSync: the server answers from this same process.
+  // execFileSync would block the server, which runs in this same process.
   const git = (...args: string[]) =>
     promisify(execFile)("git", args, { env: { ...process.env, GIT_TERMINAL_PROMPT: "0" }, timeout: 30_000 });
 
-  it("gives a clone over smart HTTP", async () => {
+  it("lets a client clone over smart HTTP", async () => {
     await git("clone", "--quiet", `${server.url}/platform.git`, join(dir, "clone"));
     assert.match(readFileSync(join(dir, "clone", HELM_RELEASE_FILE), "utf8"), /kind: HelmRelease/);
   });
 
-  it("takes no push", async () => {
+  it("refuses a push", async () => {
     const pushed = git(
       "-C",
       join(dir, "platform"),
@@ -55,7 +55,7 @@ describe("the rehearsal's Git server", () => {
     assert.equal(await hasBranch(join(dir, "root", "platform.git"), "other"), false);
   });
 
-  it("gives the files of the chart folder, and nothing outside of it", async () => {
+  it("serves the files of the chart folder, and nothing outside it", async () => {
     const index = await fetch(`${server.url}/charts/index.yaml`);
     assert.equal(await index.text(), "entries: {}\n");
     assert.equal((await fetch(`${server.url}/charts/%2e%2e%2froot`)).status, 404);
@@ -63,11 +63,11 @@ describe("the rehearsal's Git server", () => {
   });
 });
 
-describe("the reviewer's repository", () => {
+describe("the repository in which the rehearsal merges the landed branch", () => {
   let dir: string;
   beforeEach(() => (dir = tempFolder("reviewed")));
 
-  it("says standalone until a pushed branch is merged; without one there is nothing to merge", async () => {
+  it("has standalone mode on main before any merge, and the merge fails if no branch was pushed", async () => {
     const [checkout, bare] = [join(dir, "platform"), join(dir, "platform.git")];
     await makePlatformCheckout(checkout);
     await publish(checkout, bare);
@@ -76,8 +76,8 @@ describe("the reviewer's repository", () => {
   });
 });
 
-describe("what git http-backend is told and answers", () => {
-  it("is told method, path, query and protocol, and no user: so that it takes no push", () => {
+describe("the Git server's CGI interface to git http-backend", () => {
+  it("passes the path, query, protocol and content length, but no user, so that pushes are refused", () => {
     const headers = { "git-protocol": "version=2", "content-type": "text/x", "content-length": "3" };
     const environment = cgiEnvironment(
       { method: "POST", url: "/p.git/git-upload-pack?a=b", headers },
@@ -90,7 +90,7 @@ describe("what git http-backend is told and answers", () => {
     assert.equal(environment["REMOTE_USER"], undefined);
   });
 
-  it("answers with headers, a status that may be missing, and a body of any bytes", () => {
+  it("parses an answer's status, headers and binary body, assumes 200 without a status, and returns nothing for incomplete headers", () => {
     const answer = Buffer.concat([
       Buffer.from("Status: 404 Not Found\r\nX-A: b: c\r\n\r\n"),
       Buffer.from([0, 255]),
