@@ -10,7 +10,7 @@ import { runTrial } from "../support/trialScript";
 
 const KEEP = ".openbao-raft-migration";
 
-describe("Raft's TLS keyring of the trial, after the real OpenBao has rewritten core/keyring", () => {
+describe("Raft's TLS keyring from the trial migration, if the real OpenBao has rewritten core/keyring since the trial,", () => {
   let source: RealBao;
   let keys: Keys;
   let moved: RealBao | undefined;
@@ -31,7 +31,10 @@ describe("Raft's TLS keyring of the trial, after the real OpenBao has rewritten 
   const logIn = () => post("auth/token/create", { policies: ["default"], ttl: "1h" });
   const keyring = () => readFileSync(join(source.data, "core/_keyring"), "utf8");
 
-  /** Runs the trial, then `change`, and then carry.sh. Returns its count of keyrings, once a server is active on the result. */
+  /**
+   * Runs the trial migration, then `change`, then carry.sh, and waits until a server is active on the result.
+   * Returns the number of keyrings that carry.sh has copied.
+   */
   async function carriedAfter(change: () => Promise<void>): Promise<unknown> {
     const options = { folder: source.folder, bao: baoBinary(), port: 18_260, quiet: [], ...keys };
     const trial = await runTrial(options, () => Promise.resolve());
@@ -50,7 +53,7 @@ describe("Raft's TLS keyring of the trial, after the real OpenBao has rewritten 
     return result["keyrings"];
   }
 
-  it("is carried after a rotation and a change of both mount tables", async () => {
+  it("is copied into the Raft store after a rotation of the encryption key and a change of both mount tables", async () => {
     const keyrings = await carriedAfter(async () => {
       await rotate();
       await post("sys/mounts/kv", { type: "kv" });
@@ -59,13 +62,13 @@ describe("Raft's TLS keyring of the trial, after the real OpenBao has rewritten 
     assert.equal(keyrings, 1);
   });
 
-  it("is carried for a store that was rotated before the trial, and has had a login since", async () => {
+  it("is copied into the Raft store if the encryption key was rotated before the trial, and only the rotation config changed after it", async () => {
     await rotate();
     await logIn();
     assert.equal(await carriedAfter(() => post("sys/rotate/config", { max_operations: 2_000_000 })), 1);
   });
 
-  it("is left out if an older backup was restored and rotated to the same term", async () => {
+  it("is not copied if an older backup was restored and its encryption key was rotated to the same term", async () => {
     const backup = join(source.folder, "older");
     cpSync(source.data, backup, { recursive: true });
     await rotate();

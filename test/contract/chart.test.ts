@@ -7,7 +7,10 @@ import { sourceStorage } from "../../components/openbao/config/serverConfig";
 import { raftLayer } from "../../components/release/values/raftLayer";
 import { toolPath } from "../../rehearsal/tools/tools";
 
-/* The fixture against the facts about the official chart; the same tests run on the official one by OPENBAO_CHART. */
+/**
+ * Checks the stand-in chart against what we know about the official chart. OPENBAO_CHART runs the same tests
+ * on the official chart.
+ */
 
 interface Rendered {
   kind: string;
@@ -19,11 +22,11 @@ interface Rendered {
 
 const fixture = join(__dirname, "..", "..", "rehearsal", "standins", "chart", "openbao");
 const charts = [
-  ["the fixture", fixture],
+  ["the stand-in chart", fixture],
   ...(process.env["OPENBAO_CHART"] ? [["the official chart", process.env["OPENBAO_CHART"]]] : []),
 ] as [string, string][];
 
-// Helm without a cluster assumes an old Kubernetes, unless its build carries the version.
+// Without a cluster, Helm assumes an old Kubernetes version, unless one was set when Helm was built.
 const kubernetes = ["--kube-version", "1.34.4"];
 
 type Values = Record<string, unknown>;
@@ -90,17 +93,17 @@ const selector = {
 };
 
 for (const [title, chart] of charts) {
-  describe(`chart contract: ${title}`, () => {
-    it("renders the object table of standalone mode", () => {
+  describe(`${title}, as the real Helm renders it,`, () => {
+    it("has exactly the expected objects in standalone mode", () => {
       assert.deepEqual(names(render(chart, standalone)), always);
     });
 
-    it("renders the object table of ha.raft mode, with the ui Service when asked", () => {
+    it("has exactly the expected objects in ha.raft mode, including the UI's Service if ui.enabled is set", () => {
       const objects = render(chart, { ...raft(), ui: { enabled: true } });
       assert.deepEqual(names(objects), [...always, ...raftOnly, "Service openbao-ui"].sort());
     });
 
-    it("changes only replicas and BAO_RAFT_NODE_ID in the StatefulSet from standalone to raft", () => {
+    it("changes only the replicas and BAO_RAFT_NODE_ID in the StatefulSet when it goes from standalone to Raft", () => {
       const before = one(render(chart, standalone), "StatefulSet");
       const after = one(render(chart, raft()), "StatefulSet");
       const env = after.spec.template.spec.containers[0].env as { name: string }[];
@@ -111,7 +114,7 @@ for (const [title, chart] of charts) {
       assert.deepEqual({ ...after.spec, replicas: 1 }, before.spec);
     });
 
-    it("lets ha win when standalone is on, too, and dev win over both", () => {
+    it("prefers ha mode if standalone is enabled too, and dev mode over both", () => {
       const both = { standalone: { enabled: true }, ha: { enabled: true, raft: { enabled: true } } };
       const objects = render(chart, server(both));
       assert.match(config(objects), /storage "raft"/);
@@ -120,11 +123,11 @@ for (const [title, chart] of charts) {
       assert.match(container(dev).args[0], /bao server -dev/);
     });
 
-    it("renders one replica in standalone whatever server.replicas says", () => {
+    it("has one replica in standalone mode, whatever server.replicas says", () => {
       assert.equal(one(render(chart, server({ replicas: 3 })), "StatefulSet").spec.replicas, 1);
     });
 
-    it("refuses text in ha.replicas by its schema and renders 3 without the schema", () => {
+    it("refuses a string in ha.replicas by its schema, and falls back to 3 replicas if the schema is skipped", () => {
       const values = JSON.stringify(raft({ replicas: "5" }));
       const argv = ["template", "openbao", chart, "--values", "-", ...kubernetes];
       const refused = spawnSync(toolPath("helm"), argv, { input: values, encoding: "utf8" });
@@ -134,7 +137,7 @@ for (const [title, chart] of charts) {
       assert.equal(one(objects, "StatefulSet").spec.replicas, 3);
     });
 
-    it("sets maxUnavailable to the minority of the replicas", () => {
+    it("sets the PodDisruptionBudget's maxUnavailable to a minority of the replicas, unless the values override it", () => {
       const budget = (ha: Values) => one(render(chart, raft(ha)), "PodDisruptionBudget").spec.maxUnavailable;
       assert.deepEqual(
         [1, 2, 3, 5].map((replicas) => budget({ replicas })),
@@ -149,7 +152,7 @@ for (const [title, chart] of charts) {
       assert.ok(!env.some(({ name }: { name: string }) => name === "BAO_RAFT_NODE_ID"));
     });
 
-    it("publishes addresses of pods that are not ready on every Service, and selects active and standby by label", () => {
+    it("publishes the addresses of pods that are not ready on every Service, and selects the active and standby pods by label", () => {
       const services = render(chart, { ...raft(), ui: { enabled: true } }).filter(
         ({ kind }) => kind === "Service",
       );
@@ -169,7 +172,7 @@ for (const [title, chart] of charts) {
       });
     });
 
-    it("leads the Ingress to the Service -active from the values for Raft on, unless activeService is off", () => {
+    it("routes the Ingress to the active Service in ha mode, unless activeService is false", () => {
       const backend = (ha: boolean, ingress: Values = {}) => {
         const values = server({ ha: { enabled: ha }, ingress: { enabled: true, ...ingress } });
         return one(render(chart, values), "Ingress").spec.rules[0].http.paths[0].backend.service;
@@ -179,7 +182,7 @@ for (const [title, chart] of charts) {
       assert.equal(backend(true, { activeService: false }).name, "openbao");
     });
 
-    it("leads the UI's Service to the active pod only in ha mode, and only when asked", () => {
+    it("routes the UI's Service to the active pod with activeOpenbaoPodOnly, but only in ha mode", () => {
       const ui = { enabled: true, activeOpenbaoPodOnly: true };
       const selected = (values: Values) =>
         one(render(chart, { ...values, ui }), "Service", "openbao-ui").spec.selector;
@@ -187,7 +190,7 @@ for (const [title, chart] of charts) {
       assert.deepEqual(selected(raft()), { ...selector, "openbao-active": "true" });
     });
 
-    it("names the objects of release bao bao-openbao, and labels them with the release", () => {
+    it("names the objects bao-openbao for a release named bao, and labels them with the release's name", () => {
       const objects = renderAs("bao", chart, raft());
       const expected = [...always, ...raftOnly].map((name) => name.replace(" ", " bao-"));
       assert.deepEqual(names(objects), expected.sort());
@@ -196,7 +199,7 @@ for (const [title, chart] of charts) {
       assert.equal(spec.serviceName, "bao-openbao-internal");
     });
 
-    it("names the ports by the scheme of global.tlsDisable", () => {
+    it("names the ports https if global.tlsDisable is false", () => {
       const objects = render(chart, { ...standalone, global: { tlsDisable: false } });
       const ports = one(objects, "Service").spec.ports;
       assert.deepEqual(
@@ -212,7 +215,7 @@ for (const [title, chart] of charts) {
       );
     });
 
-    it("probes by bao status, or by HTTP when a path is given", () => {
+    it("uses bao status as the readiness probe, or an HTTP request if a probe path is given", () => {
       const plain = container(render(chart, standalone)).readinessProbe;
       assert.deepEqual(plain.exec.command, ["/bin/sh", "-ec", "bao status -tls-skip-verify"]);
       const path = "/v1/sys/health?standbyok=true&sealedcode=204&uninitcode=204";
@@ -221,7 +224,7 @@ for (const [title, chart] of charts) {
       assert.deepEqual([probe.initialDelaySeconds, probe.periodSeconds, probe.failureThreshold], [5, 5, 2]);
     });
 
-    it("keeps OnDelete, OrderedReady, the required anti-affinity and the security context", () => {
+    it("defaults to OnDelete, OrderedReady, a required pod anti-affinity and a non-root security context", () => {
       const { spec } = one(render(chart, raft()), "StatefulSet");
       assert.deepEqual([spec.updateStrategy.type, spec.podManagementPolicy], ["OnDelete", "OrderedReady"]);
       const pod = spec.template.spec;
@@ -235,7 +238,7 @@ for (const [title, chart] of charts) {
       assert.equal(pod.terminationGracePeriodSeconds, 10);
     });
 
-    it("claims data and audit volumes as asked", () => {
+    it("has volume claim templates for data and audit with the given sizes and storage class", () => {
       const values = server({
         dataStorage: { size: "1Gi", storageClass: "fast" },
         auditStorage: { enabled: true, size: "2Gi" },
@@ -256,7 +259,7 @@ for (const [title, chart] of charts) {
       assert.equal(mounts.find(({ name }) => name === "audit")?.mountPath, "/openbao/audit");
     });
 
-    it("mounts the unseal Secret, runs the postStart list and sleeps before SIGTERM", () => {
+    it("mounts the given unseal Secret, runs the given postStart command, and sleeps in preStop before SIGTERM", () => {
       const values = server({
         volumes: [{ name: "unseal", secret: { secretName: "openbao-unseal", optional: true } }],
         volumeMounts: [{ name: "unseal", mountPath: "/openbao/unseal", readOnly: true }],
@@ -271,7 +274,7 @@ for (const [title, chart] of charts) {
       assert.match(lifecycle.preStop.exec.command.join(" "), /sleep 5 && kill -SIGTERM/);
     });
 
-    it("renders configuration text as a template and a map as JSON", () => {
+    it("treats a server config in text form as a template, and writes a config in map form as JSON", () => {
       const text = config(render(chart, server({ standalone: { config: 'x = "{{ .Release.Name }}"' } })));
       assert.equal(text, '\nx = "openbao"');
       const map = config(
@@ -280,7 +283,7 @@ for (const [title, chart] of charts) {
       assert.deepEqual(JSON.parse(map).storage, { file: { path: "/p" } });
     });
 
-    it("takes what the move makes of either form of the standalone configuration", () => {
+    it("has a Raft server config with the migration's values, whether the standalone config was text or a map", () => {
       const map = { listener: { tcp: { tls_disable: 1 } }, storage: { file: { path: "/p" } } };
       const text = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/p"\n}\n';
       const names = { release: "openbao", namespace: "openbao", replicas: 3 };
@@ -292,7 +295,7 @@ for (const [title, chart] of charts) {
       }
     });
 
-    it("puts a checksum of the configuration on the pod only when configAnnotation is on", () => {
+    it("puts a checksum of the server config on the pod only if configAnnotation is set", () => {
       const annotations = (values: Values) =>
         one(render(chart, values), "StatefulSet").spec.template.metadata.annotations;
       assert.equal(annotations(standalone), undefined);
@@ -300,7 +303,7 @@ for (const [title, chart] of charts) {
       assert.match(annotations(server({ configAnnotation: true }))[checksum], /^[0-9a-f]{64}$/);
     });
 
-    it("drops active and standby Services, PodDisruptionBudget and discovery RBAC by their switches", () => {
+    it("leaves out the active and standby Services, the PodDisruptionBudget and the discovery RBAC if they are disabled", () => {
       const values = server({
         ha: { enabled: true, raft: { enabled: true }, disruptionBudget: { enabled: false } },
         service: { active: { enabled: false }, standby: { enabled: false } },
@@ -311,7 +314,7 @@ for (const [title, chart] of charts) {
   });
 }
 
-/** What users set on the ways that lead to the server. */
+/** Users' values for the Ingress and the Services through which clients reach the server. */
 const ROADS: Readonly<Record<string, { server?: Values; ui?: Values; [key: string]: unknown }>> = {
   "the defaults": { server: { ingress: { enabled: true } }, ui: { enabled: true } },
   "an Ingress with all its settings": {
@@ -354,7 +357,7 @@ const ROADS: Readonly<Record<string, { server?: Values; ui?: Values; [key: strin
       loadBalancerSourceRanges: ["192.0.2.0/24"],
     },
   },
-  "a full name of its own, and TLS": {
+  "fullnameOverride and TLS": {
     fullnameOverride: "secrets",
     global: { tlsDisable: false },
     server: { ingress: { enabled: true } },
@@ -362,8 +365,11 @@ const ROADS: Readonly<Record<string, { server?: Values; ui?: Values; [key: strin
 };
 
 for (const [, official] of charts.slice(1)) {
-  describe("chart contract: the fixture beside the official chart, for release bao", () => {
-    /** By kind and name. Of the StatefulSet its names and the probe; a field that is null counts as absent. */
+  describe("the stand-in chart, compared with the official chart for a release named bao,", () => {
+    /**
+     * Returns the compared parts of each object, by kind and name. For the StatefulSet, these are its names,
+     * labels and probe. A field that is null counts as absent.
+     */
     function roadsOf(chart: string, values: Values): Record<string, unknown> {
       const parts = renderAs("bao", chart, values).map(({ kind, metadata, spec }) => {
         const name = `${kind} ${metadata.name}`;
@@ -376,7 +382,7 @@ for (const [, official] of charts.slice(1)) {
     }
 
     for (const [title, given] of Object.entries(ROADS))
-      it(`renders the same Ingress, Services, budget, names and probe with ${title}`, () => {
+      it(`renders the same Ingress, Services, PodDisruptionBudget, names and readiness probe with ${title}`, () => {
         for (const ha of [
           {},
           ...[1, 3].map((replicas) => ({ enabled: true, replicas, raft: { enabled: true } })),

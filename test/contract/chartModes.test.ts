@@ -1,5 +1,5 @@
-// Renders the chart with every optional feature, standalone and on Raft. Whatever differs must count as planned.
-// OPENBAO_CHART adds the official chart.
+// Renders the chart with every optional feature, in standalone mode and on Raft. The program must regard
+// every difference as planned. OPENBAO_CHART adds the official chart.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -38,7 +38,7 @@ const FEATURES = {
   ui: { activeOpenbaoPodOnly: true },
   server: {
     configAnnotation: true,
-    // A variable that is set twice makes the comparison go by position.
+    // If a variable is set twice, the comparison matches the variables by position instead of by name.
     extraEnvironmentVars: { SKIP_CHOWN: "true" },
     ingress: { extraPaths: [{ path: "/any", backend: { service: { name: "openbao" } } }] },
     gateway: { httpRoute: { parentRefs: [{ name: "openbao" }] } },
@@ -79,7 +79,7 @@ function changed(before: readonly KubeObject[], after: readonly KubeObject[]): s
 }
 
 for (const [title, chart] of Object.entries(CHARTS))
-  describe(`the change of the mode, on ${title} with every optional feature`, () => {
+  describe(`the change from standalone mode to Raft, on ${title} with every optional feature,`, () => {
     let defaults: Values;
     let values: Values;
     before(() => {
@@ -92,7 +92,7 @@ for (const [title, chart] of Object.entries(CHARTS))
     // The chart renders either its Ingress or OpenShift's Route.
     for (const openshift of [false, true])
       for (const activeService of [true, false])
-        it(`reports nothing with openshift ${openshift} and activeService ${activeService}`, async () => {
+        it(`causes no report of an unplanned change, with openshift ${openshift} and activeService ${activeService}`, async () => {
           const own = [values, { global: { openshift } }, switches(defaults, "activeService", activeService)];
           const [standalone, oneNode, threeNodes] = [
             render(chart, ...own),
@@ -109,7 +109,7 @@ for (const [title, chart] of Object.entries(CHARTS))
           );
         });
 
-    it("reports another change that comes with the values for Raft, also inside a renamed backend", async () => {
+    it("does not hide an unplanned change of the Service's port, even inside a backend that the new mode renames", async () => {
       const plain = merged(values, { global: { openshift: false } });
       const [before, after] = [
         render(chart, plain),
@@ -124,7 +124,7 @@ for (const [title, chart] of Object.entries(CHARTS))
     });
 
     if (title === "the official chart")
-      it("has every value that the program names", () => {
+      it("relies only on Helm values that the chart really has", () => {
         const folder = join(chart, "templates");
         const templates = readdirSync(folder, { recursive: true, withFileTypes: true })
           .filter((entry) => entry.isFile())
@@ -142,7 +142,7 @@ for (const [title, chart] of Object.entries(CHARTS))
         assert.deepEqual(unknown, []);
       });
 
-    it("changes only objects that the stand-in chart changes, too", () => {
+    it("changes only objects that also change in the stand-in chart", () => {
       const changesOn = (one: string): string[] => changed(render(one, values), render(one, values, RAFT));
       const ofStandIn = changesOn(CHARTS["the stand-in chart"]);
       assert.ok(ofStandIn.includes("ServiceMonitor openbao"));

@@ -6,9 +6,9 @@ import { parse } from "yaml";
 import { ciliumPolicyObject } from "../../components/cluster/raftPolicyObjects";
 import { pinnedModule } from "../support/pinnedModule";
 
-/*
- * What stage network makes, against the schema of Cilium's own definition: from its Go module, by its checksum. As a
- * strict API server reads it: a key that the schema does not know is an error.
+/**
+ * Validates the policy of stage network against the schema in Cilium's own CRD, which comes from Cilium's Go
+ * module with a pinned checksum. As on a strict API server, an unknown key is an error.
  */
 
 const CILIUM = pinnedModule({
@@ -20,7 +20,10 @@ const DEFINITION = "pkg/k8s/apis/cilium.io/client/crds/v2/ciliumnetworkpolicies.
 
 type Schema = Record<string, unknown>;
 
-/** A structural schema with every object closed that names its keys; what it only tests by is left as it is. */
+/**
+ * Returns the schema with unknown keys forbidden in every object that lists its properties. Validation
+ * clauses such as `anyOf` stay as they are.
+ */
 function closed(schema: Schema): Schema {
   const { properties, items, additionalProperties: more, pattern } = schema;
   const each = (all: object): object =>
@@ -28,7 +31,7 @@ function closed(schema: Schema): Schema {
   const open = schema["x-kubernetes-preserve-unknown-fields"] === true || more !== undefined;
   return {
     ...schema,
-    // Go writes a class of Unicode in one letter, as in \PC.
+    // Go allows a one-letter Unicode class without braces, as in \PC. JavaScript needs the braces.
     ...(typeof pattern === "string" && { pattern: pattern.replace(/\\([pP])([A-Z])/g, "\\$1{$2}") }),
     ...(typeof properties === "object" && properties !== null && { properties: each(properties) }),
     ...(typeof items === "object" && items !== null && { items: closed(items as Schema) }),
@@ -41,13 +44,13 @@ function validator(folder: string): ValidateFunction {
   type Version = { name: string; schema: { openAPIV3Schema: Schema } };
   const { spec } = parse(readFileSync(join(folder, DEFINITION), "utf8")) as { spec: { versions: Version[] } };
   const { openAPIV3Schema } = spec.versions.find(({ name }) => name === "v2")!.schema;
-  // Formats such as int32 and the x-kubernetes-* keywords are Kubernetes' own.
+  // Ajv does not know Kubernetes' own formats, such as int32, or its x-kubernetes-* keywords.
   return new Ajv({ strict: false, validateFormats: false, allErrors: true }).compile(closed(openAPIV3Schema));
 }
 
-const title = "why" in CILIUM ? ` (SKIPPED: Cilium's module cannot be had: ${CILIUM.why})` : "";
+const title = "why" in CILIUM ? ` (SKIPPED: Cilium's module is not available: ${CILIUM.why})` : "";
 
-("why" in CILIUM ? describe.skip : describe)(`CiliumNetworkPolicy contract${title}`, () => {
+("why" in CILIUM ? describe.skip : describe)(`Cilium's schema for a CiliumNetworkPolicy${title}`, () => {
   let validate: ValidateFunction;
   const place = { namespace: "openbao", release: "openbao" };
   before(() => {
@@ -55,21 +58,21 @@ const title = "why" in CILIUM ? ` (SKIPPED: Cilium's module cannot be had: ${CIL
   });
 
   for (const directions of [["Ingress"], ["Egress"], ["Ingress", "Egress"]] as const) {
-    it(`takes the policy of stage network for ${directions.join(" and ")} (H4)`, () => {
+    it(`accepts the policy of stage network for ${directions.join(" and ")} (H4)`, () => {
       assert.ok(validate(ciliumPolicyObject(place, directions)), JSON.stringify(validate.errors));
     });
   }
 
   const mutations: Record<string, [from: string, to: string]> = {
-    "a key of NetworkPolicy's": ['"endpointSelector"', '"podSelector"'],
-    "a peer's key in the wrong direction": ['"fromEndpoints"', '"toEndpoints"'],
+    "NetworkPolicy's key podSelector": ['"endpointSelector"', '"podSelector"'],
+    "toEndpoints in an ingress rule": ['"fromEndpoints"', '"toEndpoints"'],
     "ports outside toPorts": ['"toPorts":[{"ports"', '"ports":[{"ports"'],
-    "a port as a number": ['"8201"', "8201"],
-    "a protocol that is none": ['"TCP"', '"HTTP"'],
-    "a label selector without its word": ['"matchLabels"', '"labels"'],
+    "a port that is a number instead of a string": ['"8201"', "8201"],
+    "an unknown protocol": ['"TCP"', '"HTTP"'],
+    "a selector without matchLabels": ['"matchLabels"', '"labels"'],
   };
   for (const [what, [from, to]] of Object.entries(mutations)) {
-    it(`sees ${what}: Cilium would drop it, or refuse it (H4)`, () => {
+    it(`rejects a policy with ${what}, which Cilium would drop or refuse (H4)`, () => {
       const right = JSON.stringify(ciliumPolicyObject(place, ["Ingress", "Egress"]));
       assert.ok(right.includes(from), from);
       assert.equal(validate(JSON.parse(right.replace(from, to))), false);

@@ -5,10 +5,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { clientBinaries, commandPlugin, ensureTools } from "../../rehearsal/tools/tools";
 import { PulumiProject, type PulumiRun } from "./pulumiProject";
 
-/** Writes a line to a file in the project, so that a test counts the runs of a command. */
+/**
+ * An interpreter that appends the command to a file in the project, so that a test can count the command's
+ * runs.
+ */
 const RECORD = ["node", "-e", `require("fs").appendFileSync("runs.log", process.argv[1] + "\\n")`];
 
-describe("the installed command plugin", function () {
+describe("Pulumi's command plugin, or its stand-in,", function () {
   this.timeout(180_000);
   let project: PulumiProject;
 
@@ -34,7 +37,7 @@ describe("the installed command plugin", function () {
     return run;
   }
 
-  it("runs create once, in the update and not in the preview; an unchanged update runs nothing", async () => {
+  it("runs create once in the update, not in the preview, and not again in an update without changes", async () => {
     project.write({ create: "created", interpreter: RECORD, delete: "deleted" });
     succeeded(await project.preview());
     assert.deepEqual(runs(), []);
@@ -45,7 +48,7 @@ describe("the installed command plugin", function () {
     assert.match(again.text, /unchanged/);
   });
 
-  it("runs create again on a changed environment when update is left out", async () => {
+  it("runs create again if the environment has changed and there is no update command", async () => {
     project.write({ create: "created", interpreter: RECORD, environment: { A: "1" } });
     succeeded(await project.up());
     const before = (await project.state()).probe?.id;
@@ -57,7 +60,7 @@ describe("the installed command plugin", function () {
     assert.equal((await project.state()).probe?.id, before);
   });
 
-  it("runs update on a changed input, with the streams of the run before unless told not to", async () => {
+  it("runs update if an input has changed, and passes it the previous run's output unless addPreviousOutputInEnv is false", async () => {
     const command =
       'echo out; echo err >&2; echo "$KIND:$PULUMI_COMMAND_STDOUT:$PULUMI_COMMAND_STDERR" >> runs.log';
     const args = { create: command, update: `KIND=updated; ${command}` };
@@ -70,7 +73,7 @@ describe("the installed command plugin", function () {
     assert.deepEqual(runs(), ["created::", "updated:out:err", "updated::"]);
   });
 
-  it("replaces on a changed trigger: the new one's create, then the old one's delete", async () => {
+  it("replaces the resource if a trigger has changed, and runs the new create before the old delete", async () => {
     project.write({ create: "created", delete: "deleted", interpreter: RECORD, triggers: ["1"] });
     succeeded(await project.up());
     const before = (await project.state()).probe?.id;
@@ -89,7 +92,7 @@ describe("the installed command plugin", function () {
     assert.equal((await project.state()).probe, undefined);
   });
 
-  it("passes stdin, environment and dir to the command, and keeps its streams without the last line break", async () => {
+  it("passes stdin, environment and dir to the command, and stores its stdout and stderr without the final line break", async () => {
     const create = `node -e 'process.stdin.pipe(process.stdout); console.error(process.env.PROBE, process.cwd())'`;
     project.write({
       create,
@@ -109,8 +112,8 @@ describe("the installed command plugin", function () {
     assert.deepEqual(runs(), ['$HOME `id` "a b" * ;']);
   });
 
-  it("shows the streams by default, and nothing of them with logging none", async () => {
-    // Put together by the shell, so that the command text itself does not hold the words.
+  it("shows the command's output with logging stdoutAndStderr, and hides it with logging none", async () => {
+    // The shell computes these words, so that they do not appear in the text of the command itself.
     const create = "echo first-$((40 + 2)); echo second-$((40 + 3)) >&2";
     project.write({ create, logging: "none" });
     assert.doesNotMatch(succeeded(await project.up()).text, /first-42|second-43/);
@@ -118,7 +121,7 @@ describe("the installed command plugin", function () {
     assert.match(succeeded(await project.up()).text, /first-42|second-43/);
   });
 
-  it("keeps secret inputs and additional secret outputs out of state and output", async () => {
+  it("keeps secret inputs and additional secret outputs out of Pulumi's state and output", async () => {
     const create = 'cat; printf %s "$PROBE" >&2';
     const secrets = { stdin: "hunter2-in", environment: { PROBE: "hunter2-env" } };
     project.write({ create, logging: "none" }, secrets, { additionalSecretOutputs: ["stdout", "stderr"] });
@@ -138,7 +141,7 @@ describe("the installed command plugin", function () {
     assert.doesNotMatch(preview.text, /hunter2/);
   });
 
-  it("fails with exit status and both streams, keeps nothing in state, and runs create again next time", async () => {
+  it("reports a failed command's exit status, stdout and stderr, stores no resource, and runs create again in the next update", async () => {
     project.write({ create: "echo to-out; echo to-err >&2; exit 3", logging: "none" });
     const run = await project.up();
     assert.notEqual(run.code, 0);
@@ -151,11 +154,12 @@ describe("the installed command plugin", function () {
     assert.deepEqual(runs(), ["created"]);
   });
 
-  it("prints both streams whole when a command fails, however long they are", async () => {
+  it("prints the complete stdout and stderr of a failed command, even if they are very long", async () => {
     project.write({ create: "seq 1 60000; echo ünïcode >&2; exit 3", logging: "none" });
     const { text } = await project.up();
     assert.match(text, /ünïcode/);
-    // The two streams are read at once: the real plugin may put the one into the middle of the other, and of a line.
+    // Both streams are read at the same time, so the real plugin may insert stderr into the middle of a line
+    // of stdout.
     const lines = text
       .replace(/ünïcode\n */, "")
       .split("\n")
@@ -164,7 +168,7 @@ describe("the installed command plugin", function () {
     assert.deepEqual([numbers.length, numbers[0], numbers.at(-1)], [60_000, 1, 60_000]);
   });
 
-  it("keeps the old inputs when an update fails, so that the next update runs it again", async () => {
+  it("keeps the old inputs in the state if an update fails, so that the next update runs the command again", async () => {
     project.write({ create: "exit 0", environment: { A: "1" } });
     succeeded(await project.up());
     project.write({ create: "exit 4", environment: { A: "2" } });
@@ -183,7 +187,7 @@ describe("the installed command plugin", function () {
     assert.equal((await project.state()).probe, undefined);
   });
 
-  it("leaves no command behind when pulumi itself is killed (only the stand-in promises it)", async function () {
+  it("ends the running command if pulumi itself is killed (only the stand-in promises this)", async function () {
     if (commandPlugin() !== "stand-in") this.skip();
     project.write({ create: "echo $$ > pid; exec sleep 120" });
     const { child, finished } = project.startUp();
@@ -211,7 +215,7 @@ describe("the installed command plugin", function () {
   }
 });
 
-/** A zombie has ended; whether somebody reaps it is not the plugin's business. */
+/** A zombie counts as ended, because reaping it is not the plugin's job. */
 function isRunning(pid: number): boolean {
   try {
     return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, "utf8"));

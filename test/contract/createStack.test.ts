@@ -31,7 +31,7 @@ describe("the stack that init creates with the real Pulumi", () => {
   const runAsPrinted = (command: Command) =>
     spawnSync("sh", { input: stackCommandLine(command, "prod"), env: process.env, encoding: "utf8" });
 
-  it("needs no passphrase after Enter, and the printed commands work", async () => {
+  it("asks for no passphrase later if the user only pressed Enter, and the printed config commands work with it", async () => {
     assert.deepEqual(await createStack("prod", OPTIONS, typing("")), []);
     assert.deepEqual(Object.keys(await passphraseFor("prod", typing("wrong"))), [
       "PULUMI_CONFIG_PASSPHRASE_FILE",
@@ -51,7 +51,7 @@ describe("the stack that init creates with the real Pulumi", () => {
     await assert.rejects(passphraseFor("prod", typing("pässword")), /not the passphrase/);
   });
 
-  it("is found in the backend, also from an empty folder", async () => {
+  it("is listed among the backend's stacks, even from an empty folder", async () => {
     assert.deepEqual(await takenStacks(), []);
     await createStack("prod", OPTIONS, typing("first"));
     assert.deepEqual(await takenStacks(), ["prod"]);
@@ -59,7 +59,7 @@ describe("the stack that init creates with the real Pulumi", () => {
     assert.deepEqual(await takenStacks(), ["prod"]);
   });
 
-  it("saves no passphrase for a stack that exists already", async () => {
+  it("is not created again, and gets no saved passphrase, if it already exists in the backend", async () => {
     await createStack("prod", OPTIONS, typing("first"));
     rmSync("Pulumi.prod.yaml");
     assert.deepEqual(await createStack("prod", OPTIONS, typing("")), ["pulumi stack init prod"]);

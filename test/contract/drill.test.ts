@@ -14,7 +14,7 @@ import { FakePostgres } from "./fakePostgres";
 const comes = (what: string, look: () => boolean | Promise<boolean>) =>
   until(what, 120, async () => ((await look()) ? { value: true } : { seen: "not yet" }));
 
-describe("the drill's snapshot, with the real OpenBao", () => {
+describe("the isolated snapshot of the restore drill, on the real OpenBao,", () => {
   const folder = tempFolder("drill");
   const postgres = new FakePostgres();
   const servers: RealBao[] = [];
@@ -44,7 +44,7 @@ describe("the drill's snapshot, with the real OpenBao", () => {
     return server;
   }
 
-  it("has the secrets, and rotates no static role and revokes no lease at a database, as the whole one does", async () => {
+  it("has the secrets, but rotates no static role and revokes no lease in a database, unlike the complete snapshot", async () => {
     const [source, own] = await emptyServer("source");
     keys = own;
     const call = async ({ bao }: RealBao, method: string, path: string, body?: object) => {
@@ -74,7 +74,8 @@ describe("the drill's snapshot, with the real OpenBao", () => {
 
     const drill = await restored("drill", await isolatedSnapshot(file, quiet));
     assert.equal(textAt(await call(drill, "GET", "kv/a"), "data", "is"), "there");
-    // Both are due by then, and the engine looks every five seconds.
+    // After this wait, both the rotation and the revocation would be due. The engine checks every five
+    // seconds.
     const end = performance.now() + 11_000;
     await comes("the time in which it would act", () => performance.now() >= end);
     assert.equal(postgres.connections, 0);

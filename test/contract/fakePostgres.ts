@@ -17,7 +17,7 @@ const WRONG_PASSWORD = message("E", "SFATAL\0C28P01\0Mpassword authentication fa
 export class FakePostgres {
   connections = 0;
   readonly statements: string[] = [];
-  /** The password of each role. Every login is taken to be that of the role `bao`. */
+  /** The password of each role. Every login is treated as a login of the role `bao`. */
   readonly passwords = new Map([["bao", "bao"]]);
   /** The answer to a COMMIT waits for this function. */
   beforeCommitReply: () => Promise<unknown> = () => Promise.resolve();
@@ -60,7 +60,7 @@ export class FakePostgres {
 
   private answer(type: string, [first = "", second = ""]: string[]): Buffer[] {
     if (type === "Q" || type === "P") this.execute(type === "Q" ? first : second);
-    // No parameter, or one of type text.
+    // The statement has either no parameter, or one parameter of type text.
     const parameters = Buffer.from(this.statements.at(-1)?.includes("$1") ? [0, 1, 0, 0, 0, 25] : [0, 0]);
     const answers: Record<string, Buffer[]> = {
       "": [ASK_FOR_PASSWORD],

@@ -9,7 +9,7 @@ import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScript";
 import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
 
-describe("the guards of delivery external with the real OpenBao (F40)", () => {
+describe("the guard and the fence file that delivery external puts on the volume, with the real OpenBao (F40),", () => {
   let folder: string;
   let source: RealBao;
   let keys: Keys;
@@ -35,7 +35,7 @@ describe("the guards of delivery external with the real OpenBao (F40)", () => {
     rmSync(made.dir, { recursive: true });
   }
 
-  /** What a server on that storage ends with, and its words. */
+  /** Starts a server on that storage, and returns its exit code and output. */
   function ending(storage: "raft" | "file"): { readonly code: number | null; readonly words: string } {
     const config = join(folder, `${storage}.hcl`);
     const cluster = storage === "raft" ? 'cluster_addr = "https://127.0.0.1:1"\n' : "";
@@ -52,7 +52,7 @@ describe("the guards of delivery external with the real OpenBao (F40)", () => {
     return { code: done.status, words: done.stdout + done.stderr };
   }
 
-  it("let the server on file storage serve, and end one that starts on Raft, which leaves nothing behind", async () => {
+  it("let the running server on file storage serve, but make a server on Raft exit without creating a store", async () => {
     set("raft");
     const { token } = keys;
     const body = { type: "kv" };
@@ -65,7 +65,7 @@ describe("the guards of delivery external with the real OpenBao (F40)", () => {
     assert.equal(existsSync(join(source.data, "raft")), false);
   });
 
-  it("end a server that starts on the old file storage, and let it start again once they are lifted", async () => {
+  it("make a server on the old file storage exit, and let it start again once they are removed", async () => {
     set("file");
     const { code, words } = ending("file");
     assert.equal(code, 1, words);

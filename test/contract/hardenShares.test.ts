@@ -40,13 +40,13 @@ describe("step harden-shares with the real OpenBao", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** What a person would type by kubectl. */
+  /** Runs locally the command that a key holder would run with kubectl exec. */
   function typeHere(command: string, home: string, ...secrets: string[]): Promise<string> {
     const words = command.replace(/^.* -- /, "");
     return terminalWith(baoBinary())(`BAO_ADDR=${server.address} ${words}`, home, ...secrets);
   }
 
-  /** With the key in the Secret, and with what hears the run. */
+  /** Returns the step's context, with `key` in the key Secret. `hear` receives each message of the run. */
   function contextOf(key: string, hear: (text: string) => void, seconds = 60): AnyContext {
     const harden = { shares: { ...people.shares, pgpKeys: [...people.shares.pgpKeys] } };
     const input = { step: "harden-shares", unsealTimeoutSeconds: seconds, harden };
@@ -54,7 +54,7 @@ describe("step harden-shares with the real OpenBao", () => {
     return { ...realStep(server, { ...old, key }, input).context, log };
   }
 
-  it("makes no key shares where the key Secret has another key, or another run has the Lease", async () => {
+  it("creates no key shares if the key Secret has a wrong key, or if another run holds the Lease", async () => {
     const context = contextOf(Buffer.alloc(32, 7).toString("base64"), () => undefined);
     await assert.rejects(runPhases(hardenShares, context), /is not the unseal key of this OpenBao/);
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
@@ -63,10 +63,10 @@ describe("step harden-shares with the real OpenBao", () => {
     assert.equal(await pendingRotation(server.bao, old.token), undefined);
   });
 
-  it("goes on when the leader ends and when a share is wrong; then only the new ones open the servers", async () => {
+  it("completes the rotation despite a timeout, a server restart and a wrong share, and the new shares then unseal the server", async () => {
     const said: string[] = [];
     let busy = Promise.resolve();
-    // What happens each time that the run asks people to begin.
+    // Each time that the run asks the key holders to begin, the next of these functions runs.
     const turns = [
       async () => {
         await server.stop();
@@ -80,7 +80,7 @@ describe("step harden-shares with the real OpenBao", () => {
         const others = ["sys/mounts", "sys/rotate/root/init", "auth/token/lookup-self"];
         for (const path of others)
           assert.equal((await server.bao.request("GET", `/v1/${path}`, { token })).status, 403);
-        // Each run gives it a lifetime of its own.
+        // Each run creates the key holders' token with a limited lifetime.
         const seen = await server.bao.request("POST", "/v1/auth/token/lookup", {
           token: old.token,
           body: { token },
@@ -99,7 +99,7 @@ describe("step harden-shares with the real OpenBao", () => {
       const turn = turns.shift()!;
       busy = busy.then(() => turn(/kubectl .*$/.exec(line)![0]));
     };
-    // Nobody comes: the next run goes on with the same key shares.
+    // No key holder answers in the first run. The next run continues with the same key shares.
     const told: string[] = [];
     const alone = contextOf(old.key, (line) => void told.push(line), 2);
     await assert.rejects(runPhases(hardenShares, alone), /waited [\d.]+ s for the key holders/);

@@ -8,7 +8,7 @@ import { tempFolder } from "../support/tempFolder";
 const hmacKey = Buffer.alloc(32, 1);
 const SSH_CA = { generate_signing_key: true, key_type: "ed25519" };
 
-describe("what cannot be made again, in a child namespace of the real OpenBao (F23)", () => {
+describe("the irreplaceable items whose loss stops a migration, in a child namespace of the real OpenBao (F23),", () => {
   let server: RealBao;
   let keys: Keys;
 
@@ -17,7 +17,10 @@ describe("what cannot be made again, in a child namespace of the real OpenBao (F
     assert.ok(reply.status < 300, `${method} ${path}: ${JSON.stringify(reply.body)}`);
   }
 
-  /** Returns the reasons for which this change stops a run. Accepting their ids must let the run go on. */
+  /**
+   * Returns the reasons for which this change stops a run. Also asserts that the run may continue once the
+   * user accepts their ids.
+   */
   async function stopsFor(change: () => Promise<unknown>) {
     const before = await takeInventory(server.bao, keys.token, { hmacKey });
     await change();
@@ -48,30 +51,30 @@ describe("what cannot be made again, in a child namespace of the real OpenBao (F
   });
   after(() => server.stop());
 
-  it("does not include roles and secrets with similar names", async () => {
+  it("do not include roles and KV secrets whose paths only resemble those of issuers and keys", async () => {
     const paths = ["key/pki/roles/issuer", "key/kv/issuer/a", "key/kv/key/a", "key/kv/config/ca"];
     for (const path of paths) await call("POST", path, { ttl: "1h" });
     assert.deepEqual(await deleting(...paths), []);
   });
 
-  it("includes a PKI issuer, and its key", async () => {
+  it("include a PKI issuer and its key", async () => {
     assert.deepEqual(await deleting("key/pki/issuer/root"), ["a PKI issuer or an SSH CA is missing"]);
     assert.deepEqual(await deleting("key/pki/key/root"), ["a PKI key is missing"]);
   });
 
-  it("includes an SSH CA that is not the default", async () =>
+  it("include an SSH CA that is not the default", async () =>
     assert.deepEqual(await deleting("key/ssh/issuer/second"), ["a PKI issuer or an SSH CA is missing"]));
 
-  it("includes an SSH CA that another one has replaced", async () => {
+  it("include an SSH CA that was replaced by a new one", async () => {
     const replace = () =>
       call("DELETE", "key/ssh/config/ca").then(() => call("POST", "key/ssh/config/ca", SSH_CA));
     assert.deepEqual(await stopsFor(replace), ["a PKI issuer or an SSH CA is missing"]);
   });
 
-  it("includes the default SSH CA, which is all that the inventory of an earlier release has", async () =>
+  it("include the default SSH CA, which is the only SSH CA in an inventory of an earlier release", async () =>
     assert.ok((await deleting("key/ssh/config/ca")).includes("an SSH CA is missing")));
 
-  it("includes all groups, however many entities are left, but not one group", async () => {
+  it("include the identity groups if all are gone, however many entities remain, but not a single deleted group", async () => {
     const [first = "", ...others] = [0, 1, 2, 3, 4, 5].map((n) => `identity/group/name/g${n}`);
     for (const group of [first, ...others]) await call("POST", group, {});
     for (let n = 0; n < 10; n++) await call("POST", `identity/entity/name/e${n}`, {});

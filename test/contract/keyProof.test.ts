@@ -42,7 +42,7 @@ class FileServer {
     return record(reply.body);
   }
 
-  /** What step key-proof reads from the volume. */
+  /** Returns the entries that step key-proof reads from the volume. */
   entries(): SealedEntries {
     const value = (file: string): Buffer => {
       const text = readFileSync(join(this.dir, "data/core", file), "utf8");
@@ -63,7 +63,7 @@ class FileServer {
 
 const texts = (value: unknown) => (Array.isArray(value) ? value.map(String) : []);
 
-describe("the key proof on stores of the real server (hazard F24)", () => {
+describe("the offline proof of the unseal key, on the file storage of a real server (hazard F24),", () => {
   let server: FileServer;
   before(async () => {
     server = new FileServer();
@@ -74,7 +74,7 @@ describe("the key proof on stores of the real server (hazard F24)", () => {
   let keys: string[] = [];
   let token = "";
 
-  it("opens a fresh store with the key of init, in hex and in base64, and with no other", async () => {
+  it("accepts the key from init for a new store, in hex and in base64, and rejects another key", async () => {
     const made = await server.call("PUT", "/v1/sys/init", { secret_shares: 1, secret_threshold: 1 });
     keys = texts(made["keys"]);
     token = String(made["root_token"]);
@@ -84,13 +84,13 @@ describe("the key proof on stores of the real server (hazard F24)", () => {
     assert.equal(proveKey(["0f".repeat(32)], entries).proven, false);
   });
 
-  it("opens it while it runs, and after rotations of the data key", async () => {
+  it("accepts the key while the server runs, after two rotations of the encryption key", async () => {
     await server.call("PUT", "/v1/sys/unseal", { key: keys[0] });
     for (let n = 0; n < 2; n++) await server.call("PUT", "/v1/sys/rotate", {}, token);
     assert.deepEqual(proveKey(keys, server.entries()), { proven: true, terms: 3 });
   });
 
-  it("after a rekey to three shares opens it with any two of them, and not with one or with the old key", async () => {
+  it("accepts any two of the three shares after a rekey, but neither a single share nor the old key", async () => {
     const started = await server.call("PUT", "/v1/sys/rekey/init", { secret_shares: 3, secret_threshold: 2 });
     const done = await server.call("PUT", "/v1/sys/rekey/update", { nonce: started["nonce"], key: keys[0] });
     const shares = texts(done["keys"]);

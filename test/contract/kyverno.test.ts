@@ -19,15 +19,21 @@ import { describeWith } from "./condaTool";
 import { applyPolicies, objectsIn, policiesOf } from "./kyverno/kyvernoCli";
 import { ownWorkloads, serverPods, serverSet } from "./kyverno/ourPods";
 
-/* Our pods, our edit of the replica floor and our remedy for a blocked pause, with the real Kyverno CLI on files. */
+/**
+ * Runs the real Kyverno CLI on files, to test our pods, our edit of the minimum-replicas policy, and our
+ * remedy for a blocked pause.
+ */
 
 const EXAMPLE = join(PROJECT_ROOT, "examples/platform/manifests");
 
 const title = (object: KubeObject): string => `${object.kind} ${nameOf(object)}`;
 
-describeWith("kyverno", "Kyverno contract", () => {
-  describe("our pods and Jobs (F59)", () => {
-    /** Also proves that the policy has looked at each object, and that it rejects a pod with the host's network. */
+describeWith("kyverno", "with the real Kyverno CLI,", () => {
+  describe("the program's pods and Jobs (F59)", () => {
+    /**
+     * Also asserts that the policy has evaluated each object, and that it rejects a pod with the host's
+     * network.
+     */
     function assertAdmitted(policies: readonly object[], objects: readonly KubeObject[]): void {
       const pod = objects.find(({ kind }) => kind === "Pod")!;
       const bad = {
@@ -47,18 +53,18 @@ describeWith("kyverno", "Kyverno contract", () => {
       assert.deepEqual(judged.map(({ object }) => object).sort(), objects.map(title).sort());
     }
 
-    it("meet the Pod Security Standard restricted by themselves", () => {
+    it("meet the Pod Security Standard restricted without any mutation", () => {
       assertAdmitted(policiesOf("restricted.yaml"), ownWorkloads(serverSet()));
     });
 
-    it("are admitted where a policy fills in defaults, as are the server's pod with the copy and its test pod", () => {
+    it("are admitted if a policy fills in defaults, as are the server's pod with the copying init container and its test pod", () => {
       const set = serverSet();
       const pods = [...ownWorkloads(set).filter(({ kind }) => kind === "Pod"), ...serverPods(set)];
       assertAdmitted([...policiesOf("podDefaults.yaml"), ...policiesOf("restricted.yaml")], pods);
     });
   });
 
-  it("holds the server to the replica floor after stage land, and no other workload (F69)", () => {
+  it("the minimum-replicas policy, as stage land edits it, applies to the server and to no other exempt workload (F69)", () => {
     const source = readFileSync(join(PLATFORM_TREE, REPLICA_FLOOR_FILE), "utf8");
     const floor = objectsIn(source)[0]!;
     const server = { resources: { namespaces: ["openbao"] } };
@@ -94,7 +100,7 @@ describeWith("kyverno", "Kyverno contract", () => {
     assert.deepEqual(violations(edited, 3), before);
   });
 
-  describe("the remedy for a blocked pause (F54)", () => {
+  describe("the remedy for a policy that blocks pausing the HelmRelease (F54)", () => {
     const check = fieldChecks.find(({ id }) => id === "pause-admitted")!;
     const release = platformObjects().find(({ kind }) => kind === "HelmRelease")!;
     const policies = policiesOf(join(EXAMPLE, "kyverno-policies.yaml"));
@@ -138,7 +144,7 @@ describeWith("kyverno", "Kyverno contract", () => {
       return policies;
     }
 
-    it("gets past a policy that resets the retries, and past the one behind it that requires them", async () => {
+    it("exempts only this HelmRelease, both from a policy that resets its retries and from a second policy that requires retries", async () => {
       const first = await judged(policies);
       assert.match(first.found, /remediation of the HelmRelease stays \{"retries":5/);
       assert.doesNotMatch(JSON.stringify(first.remedy), /has-timeout|report-suspended/);

@@ -9,7 +9,10 @@ import { downloadEnv } from "../quickStart";
 
 const CHECKOUT = resolve(__dirname, "../..");
 
-/** Nothing listens there. Without a token the Kubernetes provider asks for a name, and waits. */
+/**
+ * Nothing listens at this address. The token is needed, because the Kubernetes provider would otherwise
+ * prompt for a user name and wait.
+ */
 const KUBECONFIG = `
 apiVersion: v1
 kind: Config
@@ -19,13 +22,13 @@ contexts: [{ name: nowhere, context: { cluster: nowhere, user: nobody } }]
 current-context: nowhere
 `;
 
-/** Bound of one command; on a busy machine npm needed 160 s for its install. */
+/** The time limit of one command. On a busy machine, npm install took 160 s. */
 const COMMAND_MS = 400_000;
 
-/** The report's word on it. */
+/** What the gate's report says about a cluster that cannot be reached. */
 export const NOT_REACHED = /none, because the API server did not answer/;
 
-/** A folder away from the checkout, with a Pulumi backend of its own and a kubeconfig that leads nowhere. */
+/** A folder outside the checkout, with its own Pulumi backend and a kubeconfig for an unreachable cluster. */
 export class Outside {
   readonly dir = mkdtempSync(join(tmpdir(), "outside-"));
   private readonly env: NodeJS.ProcessEnv;
@@ -33,7 +36,7 @@ export class Outside {
   constructor() {
     mkdirSync(this.at("state"));
     writeFileSync(this.at("kubeconfig"), KUBECONFIG);
-    // npm tells its scripts of the checkout; whoever types a command has none of that.
+    // npm passes the checkout's details to its scripts in npm_* variables. A user's shell has none of them.
     const typed = Object.entries(process.env).filter(([name]) => !name.toLowerCase().startsWith("npm_"));
     this.env = {
       ...Object.fromEntries(typed),
@@ -51,7 +54,9 @@ export class Outside {
     return join(this.dir, ...path);
   }
 
-  /** A Git repository with what the checkout has, committed there or not yet. @returns its folder */
+  /**
+   * Creates a Git repository with the checkout's files, including uncommitted ones, and returns its folder.
+   */
   repository(): string {
     const listed = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
     const files = execFileSync("git", listed, { cwd: CHECKOUT, encoding: "utf8" }).split("\0");
@@ -69,7 +74,8 @@ export class Outside {
       cwd: folder,
       env: { ...this.env, ...(file === "npm" && downloadEnv()) },
       encoding: "utf8",
-      // Whoever asks a question gets no answer, and whoever waits is ended: mocha's own bound cannot end this call.
+      // A prompt gets no input, and a command that hangs is ended. Mocha's own timeout cannot interrupt this
+      // synchronous call.
       stdio: ["ignore", "pipe", "pipe"],
       timeout: COMMAND_MS,
     });
@@ -82,7 +88,7 @@ export class Outside {
     return text;
   }
 
-  /** A preview of stack prod, which ends with the gate's report on a cluster that nobody reaches. */
+  /** Asserts that a preview of stack prod stops with the gate's report about the unreachable cluster. */
   previewStops(project: string): void {
     this.must(project, "pulumi", "stack", "init", "prod", "--non-interactive");
     const { code, text } = this.run(project, "pulumi", "preview", "--non-interactive", "--color=never");

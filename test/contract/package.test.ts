@@ -23,7 +23,7 @@ import { NOT_REACHED, Outside } from "./outside";
 const NAME = "openbao-raft-migration";
 const TYPESCRIPT = resolve(__dirname, "../../node_modules/typescript");
 
-/** The typecheck fails here where index.d.ts promises what the package does not have. */
+/** The type check fails here if index.d.ts declares something that the package does not export. */
 const OWN_PROGRAM: typeof library extends typeof described ? string : never = `
 import * as pulumi from "@pulumi/pulumi";
 import { migrate, OpenBaoAlerts, RaftCiliumPolicy, RaftNetworkPolicy } from "${NAME}";
@@ -61,7 +61,7 @@ function builtFiles(project: string): Map<string, string> {
   return new Map(files.map((file) => [file, readFileSync(join(dist, file), "utf8")]));
 }
 
-describe("the package, away from its checkout", () => {
+describe("the npm package, installed outside its checkout,", () => {
   const outside = new Outside();
   const user = outside.at("user");
   const installed = join(user, "node_modules", NAME);
@@ -87,7 +87,7 @@ describe("the package, away from its checkout", () => {
     );
   });
 
-  it("leaves the checkout clean when it is packed, and leaves no tarball if it cannot be pinned", () => {
+  it("leaves the checkout clean when it is packed, and leaves no tarball if pinning its dependencies fails", () => {
     const changes = () => outside.must(repository, "git", "status", "--porcelain");
     assert.equal(changes(), "");
 
@@ -115,14 +115,14 @@ describe("the package, away from its checkout", () => {
     );
   });
 
-  it("makes a project by init, whose preview gives the gate's report", () => {
+  it("creates a project with init, whose preview prints the gate's report, and refuses a second init", () => {
     outside.must(user, "npx", NAME, "init");
     outside.previewStops(user);
     const again = outside.run(user, "npx", NAME, "init");
     assert.deepEqual([again.code, /^found Pulumi\.yaml, /m.test(again.text)], [1, true], again.text);
   });
 
-  it("starts a step from that project, and from one without a launcher of its own", () => {
+  it("can start a step with the launcher that init wrote, and with the launcher that the package exports", () => {
     const launchers = [["components/steps/launch.mjs"], ["--eval", `import("${NAME}/launch")`]];
     for (const launcher of launchers) {
       const { code, text } = outside.run(user, "node", ...launcher, "roll");
@@ -134,16 +134,16 @@ describe("the package, away from its checkout", () => {
     }
   });
 
-  it("has every page and anchor that its messages and pages name", () => {
+  it("contains every page and anchor to which its messages and pages link", () => {
     assert.deepEqual(deadLinks(installed), []);
   });
 
-  it("has the commands stage and rehearse", () => {
+  it("provides the commands stage and rehearse", () => {
     assert.match(outside.run(user, "npx", NAME, "stage", "prod", "all").text, /^"all" is not a stage/m);
     assert.match(outside.run(user, "npx", NAME, "rehearse", "--keys", "1").text, /^--keys "1": expected/m);
   });
 
-  it("has each program of the rehearsal, and every module that its built files load", () => {
+  it("contains each program of the rehearsal, and every module that its built files load", () => {
     const programs = [...builtFiles(user).keys()].filter((file) => file.startsWith("rehearsal/"));
     assert.equal(programs.length, PROCESSES.length + SCRIPTS.length);
     for (const [file, text] of builtFiles(user)) {
@@ -154,7 +154,7 @@ describe("the package, away from its checkout", () => {
     }
   });
 
-  it("makes the rehearsal's stack of the installed program", () => {
+  it("can create and preview the rehearsal's stack from the installed program", () => {
     mkdirSync(outside.at("run/state"), { recursive: true });
     const [runDir, kubeconfig] = [outside.at("run"), outside.at("kubeconfig")].map((path) =>
       JSON.stringify(path),
@@ -170,7 +170,7 @@ describe("the package, away from its checkout", () => {
     assert.match(outside.must(user, "node", "rehearsed.cjs"), NOT_REACHED);
   });
 
-  it("is imported by a program of the user's own, with types", () => {
+  it("can be imported, with its types, by the user's own Pulumi program", () => {
     const own = join(user, "own");
     mkdirSync(own);
     writeFileSync(join(own, "Pulumi.yaml"), "name: own\nruntime: nodejs\nmain: index.js\n");
@@ -182,7 +182,7 @@ describe("the package, away from its checkout", () => {
     outside.previewStops(own);
   });
 
-  it("has the platform example, whose preview gives the gate's report", () => {
+  it("contains the platform example, whose preview prints the gate's report", () => {
     const project = join(user, "example");
     cpSync(join(installed, "examples/platform"), project, { recursive: true });
     // The project that init has made has the same name, and would share its stack with the example.
@@ -190,15 +190,15 @@ describe("the package, away from its checkout", () => {
     outside.previewStops(project);
   });
 
-  it("has written no code into a cache", () => {
+  it("has written nothing into node_modules/.cache after these commands", () => {
     assert.equal(existsSync(join(user, "node_modules/.cache")), false);
   });
 
-  it("has the same program, built files and Pulumi packages when it comes from Git", () => {
+  it("has the same program, built files and Pulumi packages whether it is installed from Git or from a tarball", () => {
     const fromGit = outside.at("from-git");
     mkdirSync(fromGit);
     outside.must(fromGit, "npm", "install", `git+file://${repository}`);
-    // What Pulumi's packages need is not locked on this way.
+    // An installation from Git does not lock the dependencies of Pulumi's packages.
     const ofPulumi = (versions: string[]) =>
       versions.filter((one) => /^@pulumi\/(command|kubernetes|pulumi)@/.test(one));
     assert.deepEqual(ofPulumi(versionsInstalledIn(fromGit)), ofPulumi(LOCKED));
@@ -209,7 +209,7 @@ describe("the package, away from its checkout", () => {
     for (const [file, text] of packed) assert.ok(cloned.get(file) === text, `${file} differs`);
   });
 
-  it("is the same program as a template of pulumi new", () => {
+  it("gives the same program if its repository is used as a template for pulumi new", () => {
     const [template, project] = [outside.at("template"), outside.at("new")];
     outside.must(user, "git", "clone", repository, template);
     const answers = ["--yes", "--generate-only", "--name=another", `--dir=${project}`];

@@ -1,5 +1,6 @@
-// Each script that changes a data volume runs on a disk image. After each of its renames, removals and syncs, the disk is
-// taken as a power failure would leave it. The next run and each rollback mode then run on each of these disks.
+// Each script that changes a data volume runs on a disk image. After each of its renames, removals and syncs,
+// the test saves the disk as a power failure would leave it. The next run and each rollback mode then run on
+// each of these disks.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -31,7 +32,9 @@ const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m
 const RAFT_WRITES: Entries = { "logical/m1/_on-raft": entry("raft") };
 const NAMESPACE_TABLE = "namespaces/n1/core/mounts/_m2";
 
-/** The trials' servers are not started. In their place, this splits or joins the mount tables. */
+/**
+ * The trials start no server here. This replacement for serve.sh splits or joins the mount tables instead.
+ */
 const withTables = (table: string): Entries => ({
   "serve.sh": `report_server_log() { :; }; serve() { [ "$1" != 1 ] || echo '${table}:${entry("table")}' >> $WORK/raft/vault.db; }`,
 });
@@ -44,11 +47,11 @@ const TRIAL_BACK: Job = {
 const CARRY_WITH_TABLES: Job = { script: "carry.sh", env: { TABLES: "repaired" } };
 const SET_ASIDE: Job = { script: "setOldRaftAside.sh", env: { MIGRATION: "this" } };
 
-describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)", function () {
+describeOnLoopDisk("with a power failure at any point of a Job's script (F18),", function () {
   this.timeout(300_000);
   let volume: FakeVolume;
   let disk: LoopDisk;
-  /** The entries before LAST_WRITES, and with them. */
+  /** The entries without LAST_WRITES, and with them. */
   let first: Entries;
   let all: Entries;
 
@@ -60,7 +63,10 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
   });
   afterEach(() => disk.unmount());
 
-  /** @param unsynced writes of the old server that are only in the page cache @returns the distinct disks, in order */
+  /**
+   * Runs the Job, and returns each distinct disk that a power failure could leave, in order. `unsynced` has
+   * the old server's writes that are only in the page cache.
+   */
   function failuresDuring(job: Job, unsynced: Entries = {}): string[] {
     disk.sync();
     volume.write(unsynced);
@@ -110,7 +116,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
 
   const raftStores = (): Entries[] => ["", `${KEEP}/incoming`, ASIDE].map((one) => volume.raftEntries(one));
 
-  /** Splits the disks where the marker first appears. */
+  /** Splits the list of disks at the first disk that has the marker. */
   function splitAt(states: readonly string[], marker: string): [before: string[], after: string[]] {
     const at = states.findIndex((state) => (putState(volume, state), volume.has(`${KEEP}/${marker}`)));
     assert.ok(at >= 0, `no disk has the marker ${marker}`);
@@ -143,11 +149,11 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     volume.serveFromRaft(RAFT_WRITES);
   }
 
-  it("carry.sh has the server's last writes on the disk before it puts a Raft store there", () => {
+  it("carry.sh has synced the old server's last writes before it puts a Raft store on the disk, and detects their loss before that", () => {
     volume.complete(BACKUP, GUARD);
     const [before, after] = splitAt(failuresDuring(CARRY, LAST_WRITES), "incoming/vault.db");
     onEach(after, { nothing: () => assert.deepEqual(volume.fileEntries(), all), ...afterTheCarry() });
-    // Until the sync, the writes are in no other place than the page cache. Their loss must not pass unnoticed.
+    // Until the sync, the writes are only in the page cache. Their loss must not go unnoticed.
     onEach(before, {
       "the next carry": () =>
         isDeepStrictEqual(volume.fileEntries(), all)
@@ -156,7 +162,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("guard.sh syncs the entries before the stop", () => {
+  it("guard.sh has synced the storage entries before the server is stopped, so the next copy has them all", () => {
     volume.complete(BACKUP);
     disk.sync();
     volume.write(LAST_WRITES);
@@ -164,7 +170,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     onEach(disk.cutPower(), { "the next carry": () => assertCarried(all) });
   });
 
-  it("carry.sh of release 9d4c711, which did not sync the entries, leaves disks on which today's scripts lose nothing", () => {
+  it("the current scripts lose nothing on the disks left by carry.sh of release 9d4c711, which did not sync the entries", () => {
     const released = tempFolder("released");
     const input = execFileSync("git", ["archive", "9d4c711", "components/jobs"], { cwd: PROJECT_ROOT });
     execFileSync("tar", ["-x", "-C", released], { input });
@@ -187,13 +193,13 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("carry.sh can be interrupted while it repairs the file storage", () => {
+  it("carry.sh's repair of damaged file storage entries is completed by the next copy or by a rollback", () => {
     volume.complete(GUARD, CARRY);
     volume.write({ "logical/m1/_one": "\0\0\0\0", "sys/policy/_default": "" });
     onEach(failuresDuring(CARRY), { "the next carry": () => assertCarried(first), ...rollbacks(first) });
   });
 
-  it("fileCopy.sh keeps the earlier copy until the new one is complete", () => {
+  it("fileCopy.sh keeps the earlier backup until the new one is complete", () => {
     volume.complete(BACKUP);
     volume.write(LAST_WRITES);
     const copies = (): Entries[] =>
@@ -211,7 +217,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("trial.sh leaves mount tables that are complete, or that the carry does not use", () => {
+  it("trial.sh leaves mount tables that are either complete, or refused by carry.sh until the trial is repeated", () => {
     volume.put("namespaces/n1/core/_mounts", entry("joined"));
     onEach(failuresDuring(TRIAL), {
       "the carry": () => {
@@ -239,7 +245,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
       onEach(states.slice(-1), { nothing: () => assert.ok(volume.has(file)) });
     });
 
-  it("trialBack.sh leaves mount tables that are complete, or that the rollback does not use", () => {
+  it("trialBack.sh leaves mount tables that are either complete, or refused by the rollback until the trial is repeated", () => {
     carriedAndServed();
     onEach(failuresDuring(TRIAL_BACK), {
       "a rollback that discards the writes": () => assertRollback(DISCARD_WRITES, first),
@@ -251,7 +257,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("rollbackAside.sh keeps every write, and each mode completes the exchange once it has begun", () => {
+  it("rollbackAside.sh loses no write when it keeps the writes, and either rollback mode completes a swap of stores that has begun", () => {
     carriedAndServed();
     volume.putRollbackTables();
     const everyWrite = { ...first, ...RAFT_WRITES };
@@ -266,7 +272,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     onEach(after.slice(-1), { "the next migration": () => assertCarried(everyWrite) });
   });
 
-  it("rollbackAside.sh keeps the Raft store when it discards the writes", () => {
+  it("rollbackAside.sh still sets the whole Raft store aside when it discards the writes", () => {
     carriedAndServed();
     const states = failuresDuring(DISCARD_WRITES);
     onEach(states, {
@@ -278,7 +284,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     onEach(states.slice(-1), { "the next migration": () => assertCarried(first) });
   });
 
-  it("rollbackAside.sh keeps a follower's Raft store", () => {
+  it("rollbackAside.sh still sets a follower's whole Raft store aside", () => {
     volume.serveFromRaft(RAFT_WRITES);
     volume.put("raft/raft.db", "log");
     const follower: Job = { ...DISCARD_WRITES, files: { role: "follower" } };
@@ -290,7 +296,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("setOldRaftAside.sh keeps the old Raft store and the file storage", () => {
+  it("setOldRaftAside.sh loses neither the old Raft store nor the file storage", () => {
     volume.serveFromRaft(RAFT_WRITES);
     volume.put("raft/raft.db", "log");
     onEach(failuresDuring(SET_ASIDE), {
@@ -306,7 +312,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("wipeFresh.sh keeps a store that may be somebody's", () => {
+  it("wipeFresh.sh still sets aside a Raft store of unknown origin, instead of deleting it", () => {
     volume.complete(SET_ASIDE);
     volume.serveFromRaft(RAFT_WRITES);
     volume.put("raft/raft.db", "log");
@@ -323,7 +329,7 @@ describeOnLoopDisk("a power failure at each marker file of a Job's script (F18)"
     });
   });
 
-  it("cleanup.sh keeps the Raft store and the fence", () => {
+  it("cleanup.sh keeps the Raft store and the fence file, and its next run removes the rest of the file storage", () => {
     volume.complete(BACKUP);
     carriedAndServed();
     const cleanup: Job = { script: "cleanup.sh" };

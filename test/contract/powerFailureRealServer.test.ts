@@ -13,7 +13,7 @@ import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from 
 
 const SECRETS = ["last1", "last2", "last3"];
 
-describeOnLoopDisk("a power failure just after the carry, with the real OpenBao (F18)", () => {
+describeOnLoopDisk("after a power failure just after the copy to Raft, with the real OpenBao (F18),", () => {
   let volume: FakeVolume;
   let server: RealBao;
   let disk: LoopDisk | undefined;
@@ -26,7 +26,10 @@ describeOnLoopDisk("a power failure just after the carry, with the real OpenBao 
     return result;
   }
 
-  /** The configs of migrate name the Job's work folder, which the tests move. */
+  /**
+   * Runs carry.sh. The configs for `bao operator migrate` name the Job's work folder, which is elsewhere in
+   * the tests.
+   */
   function carry(): Record<string, unknown> {
     const configs = Object.entries(migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES));
     const work = join(volume.dir, "work");
@@ -67,17 +70,17 @@ describeOnLoopDisk("a power failure just after the carry, with the real OpenBao 
     disk?.unmount();
   });
 
-  it("leaves the acknowledged secrets on Raft after the next run", async () => {
+  it("the next run of the copy leaves every acknowledged secret readable on Raft", async () => {
     assert.equal(carry()["restoredEntries"], undefined);
     await assertSecrets(PLAIN);
   });
 
-  it("leaves them in the file storage after a rollback that keeps every write", async () => {
+  it("a rollback that keeps the writes leaves every acknowledged secret readable on file storage", async () => {
     assert.equal(run(KEEP_WRITES)["restoredEntries"], undefined);
     await assertSecrets(FILE_STORAGE);
   });
 
-  it("restores them from Raft where an earlier release had not synced them", async () => {
+  it("a rollback restores secrets from the Raft store if their files are empty, as an earlier release could leave them", async () => {
     const files = readdirSync(join(volume.data, "logical"), { recursive: true, encoding: "utf8" });
     for (const file of files.filter((one) => one.includes("/_last")))
       truncateSync(join(volume.data, "logical", file));

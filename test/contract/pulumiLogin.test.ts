@@ -50,21 +50,21 @@ describe("the real Pulumi without a login, in an editor's terminal", () => {
     process.chdir(folderBefore);
   });
 
-  it("tries to sign up if it is called directly", async () => {
+  it("tries to sign up for an account if it is called directly, and not through this program", async () => {
     await assert.rejects(
       promisify(execFile)("pulumi", ["whoami", "--non-interactive"], { env: process.env }),
     );
     assert.ok(events.includes("/api/agents/signup"), events.join());
   });
 
-  it("sends nothing for the commands that read or update a stack", async () => {
+  it("sends no request to Pulumi Cloud when this program reads or previews a stack", async () => {
     assert.equal(await lastNamespaceUid("prod"), undefined);
     assert.notEqual(await runPulumi(["preview", "--stack", "prod", "--non-interactive"], {}, "ignore"), 0);
     assert.deepEqual(events, []);
   });
 
   for (const token of ["", "pul-mock"])
-    it(`sends nothing for init with --backend, ${token ? "with" : "without"} an access token`, async () => {
+    it(`sends no request to Pulumi Cloud for init with --backend, ${token ? "with" : "without"} an access token`, async () => {
       process.env["PULUMI_ACCESS_TOKEN"] = token;
       const backend = `file://${tempFolder("state")}`;
       assert.equal(await logIn(backend, terminal), true);
@@ -72,7 +72,7 @@ describe("the real Pulumi without a login, in an editor's terminal", () => {
       assert.deepEqual(events, []);
     });
 
-  it("logs in with an access token only after init has said so", async () => {
+  it("logs in with PULUMI_ACCESS_TOKEN only after init has told the user about it", async () => {
     process.env["PULUMI_ACCESS_TOKEN"] = "pul-mock";
     assert.equal(await logIn(undefined, terminal), true);
     assert.match(events[0] ?? "", /^PULUMI_ACCESS_TOKEN is set/);

@@ -4,10 +4,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pulumiEnv, toolPath } from "../../rehearsal/tools/tools";
 
-/** What a pulumi run gave. */
 export interface PulumiRun {
   readonly code: number | null;
-  /** Both streams. */
+  /** The standard output and the standard error together. */
   readonly text: string;
 }
 
@@ -20,7 +19,7 @@ export interface StateResource {
   readonly outputs?: Record<string, unknown>;
 }
 
-/** The first line of a test's Pulumi program. As in program.cjs, it spares the SDK work that no run needs. */
+/** The first line of a test's Pulumi program. As in program.cjs, it saves the SDK work that no run needs. */
 export const QUICK_START = "Error.prepareStackTrace = undefined;";
 
 // Reads its one resource from a file, so that a test changes the program by writing data.
@@ -81,7 +80,7 @@ export class PulumiProject {
     return this.start(["up", "--stack", "contract", "--yes", "--skip-preview"]);
   }
 
-  /** The probe in state, or undefined; and the whole state as text. */
+  /** Returns the probe's resource in the state, if there is one, and the whole state as text. */
   async state(): Promise<{ probe: StateResource | undefined; text: string }> {
     const file = join(this.dir, "export.json");
     const run = await this.pulumi("stack", "export", "--stack", "contract", "--file", file);

@@ -16,13 +16,16 @@ import { until } from "../../components/run/until";
 import { initialised, PLAIN, RealBao } from "../support/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 
-/** The test asks the first server throughout, so a stall on a busy machine must not cost it the leadership. */
+/**
+ * The test sends every request to the first server, so that server must stay the leader even if a busy
+ * machine stalls it.
+ */
 const withStorage = (lines: string) =>
   PLAIN.replace("performance_multiplier = 1", `performance_multiplier = 5\n ${lines}`);
 const holds = (what: string, look: () => Promise<boolean>) =>
   until(what, 60, async () => ((await look()) ? { value: true } : { seen: "not yet" }));
 
-describe("a follower's vote, with the real OpenBao and the documented policy (F42)", function () {
+describe("a joining Raft follower, with the real OpenBao and the documented policy (F42),", function () {
   this.timeout(180_000);
   const folder = mkdtempSync(join(tmpdir(), "votes-"));
   const [first, second] = [0, 1].map((n) => new RealBao(join(folder, String(n)), `openbao-${n}`)) as [
@@ -34,7 +37,7 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("is held back from the earliest moment that the server allows until it is released, and its node can be removed", async () => {
+  it("stays a non-voter while it is marked as one, becomes a voter once the mark is removed, and can be removed from the cluster", async () => {
     await first.start(withStorage(QUICK_AUTOPILOT));
     const { key, token: root } = await initialised(first);
     const write = (path: string, body: object) =>
@@ -53,7 +56,7 @@ describe("a follower's vote, with the real OpenBao and the documented policy (F4
     );
     assert.equal(await unmarkNonVoter(first.bao, token, "openbao-1"), true);
     await holds("the hold", () => markNonVoter(first.bao, token, "openbao-1"));
-    // OpenBao 2.7 (BAO=PATH) has stored no mark for a node that is no member.
+    // OpenBao 2.7 (BAO=PATH) stores no mark for a node that is not yet a member.
     const isLate = await marksOnlyMembers(first.bao, token);
     if (isLate) await promoteAfter("4s", first, root);
 

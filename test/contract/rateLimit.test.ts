@@ -14,7 +14,7 @@ import { tempFolder } from "../support/tempFolder";
 
 const QUOTA = "sys/quotas/rate-limit/limit";
 
-describe("rate limit quotas on a real OpenBao, with the documented token", () => {
+describe("taking the inventory under rate limit quotas, on a real OpenBao with the documented token,", () => {
   const server = new RealBao(tempFolder("rate-limit"));
   let root: string;
   let token: string;
@@ -64,7 +64,7 @@ describe("rate limit quotas on a real OpenBao, with the documented token", () =>
   });
   after(() => server.stop());
 
-  it("trips no global quota in two readings in a row, and says how long they take", async () => {
+  it("stays below a global quota in two inventories in a row, and estimates how long that takes", async () => {
     bao("write", QUOTA, "rate=60", "block_interval=10s");
     assertWhole(await read());
     const said: string[] = [];
@@ -75,12 +75,12 @@ describe("rate limit quotas on a real OpenBao, with the documented token", () =>
     assert.ok(estimate > seconds / 2 && estimate < seconds + 2, `${said.join()}, but it took ${seconds} s`);
   });
 
-  it("slows down only the mount that has the quota", async () => {
+  it("slows down only for the mount that has the quota", async () => {
     bao("write", QUOTA, "path=team/kv", "rate=2", "block_interval=10s");
     assertWhole(await read({ before: whole, seconds: 20 }));
   });
 
-  it("refuses a quota that is too tight at once, with a command that raises it", async () => {
+  it("fails at once if a quota is too tight for the time limit, and prints a command that raises the quota", async () => {
     bao("write", QUOTA, "path=apps", "rate=10", "interval=1h", "block_interval=10s");
     const options = { before: whole, pacing: { limitSeconds: 3600 } };
     const error = await read(options).catch((thrown: unknown) => thrown);
@@ -92,13 +92,13 @@ describe("rate limit quotas on a real OpenBao, with the documented token", () =>
     assert.equal(bao("read", "-field=path", QUOTA).trim(), "apps/");
   });
 
-  it("refuses a listing already if the values could not be read later", async () => {
+  it("already fails when it only lists names, if a quota would not let it read the values later", async () => {
     bao("write", QUOTA, "path=apps/data/*", "rate=10", "interval=1h");
     const pacing = { limitSeconds: 3600, readsValuesLater: true };
     await assert.rejects(read({ namesOnly: true, pacing }), /would take at least 12 hours/);
   });
 
-  it("waits out a block that another client has caused, even on sys/health", async () => {
+  it("waits until a block that another client has caused is over, even if the block includes sys/health", async () => {
     // Writing the config removes the default exemptions, which include sys/health.
     bao("write", "sys/quotas/config", "enable_rate_limit_response_headers=true");
     bao("write", QUOTA, "rate=200", "interval=2s", "block_interval=3s");

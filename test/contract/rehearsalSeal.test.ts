@@ -17,7 +17,7 @@ import { documentedToken } from "../../rehearsal/source/tokens";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
 import { baoBinary, PLAIN, RealBao } from "../support/realBao";
 
-/** Servers of these tests, each in a folder of its own. */
+/** Returns a function that creates servers, each in its own folder. They are stopped after the suite. */
 function servers(): (name: string) => RealBao {
   before(() => ensureTools(() => undefined, ["bao"]));
   const folder = mkdtempSync(join(tmpdir(), "seals-"));
@@ -34,10 +34,10 @@ function servers(): (name: string) => RealBao {
   };
 }
 
-describe("the seals of a rehearsed source, on a real OpenBao (F24)", () => {
+describe("the seals of the rehearsal's source, on a real OpenBao (F24)", () => {
   const server = servers();
 
-  it("static: a server opens itself after a restart, by the key in a file", async () => {
+  it("a server with the static seal unseals itself after a restart, with the key in a file", async () => {
     const one = server("static");
     const file = join(one.folder, "key");
     writeFileSync(file, newKey());
@@ -52,7 +52,7 @@ describe("the seals of a rehearsed source, on a real OpenBao (F24)", () => {
     assert.equal((await sealStatus(one.bao)).type, "static");
   });
 
-  it("transit: a server opens itself by the key server's key, which opens itself, too", async () => {
+  it("a server with the transit seal unseals itself after a restart, through the rehearsal's key server", async () => {
     const keys = server("keys");
     const file = join(keys.folder, "key");
     writeFileSync(file, newKey());
@@ -75,7 +75,7 @@ describe("the seals of a rehearsed source, on a real OpenBao (F24)", () => {
     }
   });
 
-  it("people: key shares that are typed open it, and a wrong one is told at the last", async () => {
+  it("typed key shares unseal a server, and a wrong share is reported only when the threshold is reached", async () => {
     const one = server("people");
     await one.start();
     const { shares } = await init(one.bao, parseSeal("people:3/2")!);
@@ -89,7 +89,7 @@ describe("the seals of a rehearsed source, on a real OpenBao (F24)", () => {
   });
 });
 
-describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real OpenBao (F27)", () => {
+describe("the token that a rehearsal creates with docs/openbao-policy.hcl, on a real OpenBao (F27),", () => {
   const server = servers();
   const content = { seed: "policy", keys: 60, namespaces: 2 };
   let one: RealBao;
@@ -110,7 +110,7 @@ describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real
     token = await documentedToken(["env", path, `BAO_ADDR=${one.address}`, "sh"], given.rootToken);
   });
 
-  it("reads what a root token reads, down to the last entry", async () => {
+  it("reads the same inventory as a root token, and can list the Raft peers", async () => {
     const hmacKey = Buffer.alloc(32, 1);
     const before = await takeInventory(one.bao, given.rootToken, { hmacKey });
     const after = await takeInventory(one.bao, token, { hmacKey });
@@ -122,19 +122,19 @@ describe("the token that a rehearsal makes by docs/openbao-policy.hcl, on a real
     assert.equal((await raftPeers(one.bao, token)).length, 1);
   });
 
-  it("has only the documented policy, and not the policy default, as the token of a user has", async () => {
+  it("has only the documented policy and not the policy default, like a user's token", async () => {
     const { policies } = await root.call("POST", "auth/token/lookup", { token });
     assert.deepEqual(policies, ["raft-migration"]);
   });
 
-  it("writes no secret", async () => {
+  it("may not write a secret", async () => {
     const body = { data: { a: "b" } };
     const { status } = await one.bao.request("POST", "/v1/secret/data/x", { token, body });
     assert.equal(status, 403);
   });
 
   // The step-down comes last, because OpenBao answers it before it has begun, and a standby cannot be sealed.
-  it("seals a copy, and lets a leader step down", async () => {
+  it("may seal a server, and may make a leader step down", async () => {
     const status = async (path: string) => {
       await one.active();
       return (await one.bao.request("PUT", `/v1/sys/${path}`, { token })).status;

@@ -26,7 +26,9 @@ audit "file" {
 }
 `;
 
-/** The steps of a restore against the real OpenBao, on loopback: what the model and the reader take for granted. */
+/**
+ * Tests on a real OpenBao, on loopback, what the fake server and the snapshot reader assume about a restore.
+ */
 describe("snapshots and restore on the real OpenBao", () => {
   const folder = mkdtempSync(join(tmpdir(), "restore-contract-"));
   const source = new RealBao(join(folder, "source"));
@@ -53,12 +55,12 @@ describe("snapshots and restore on the real OpenBao", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("a running server holds the lock on its store by which the Jobs know that it runs (F22)", () => {
+  it("a running server holds a file lock on vault.db, by which the Jobs detect that it runs (F22)", () => {
     const lock = () => spawnSync("flock", ["-n", join(source.data, "vault.db"), "true"]).status;
     assert.equal(lock(), 1);
   });
 
-  it("a snapshot is saved whole with mode 0600, and the unseal key opens it", async () => {
+  it("a snapshot is saved completely, with mode 0600, and the unseal key decrypts it", async () => {
     const facts = await saveSnapshot(source.bao, keys.token, file, 60_000);
     assert.equal(statSync(file).mode & 0o777, 0o600);
     assert.deepEqual(facts.nodes, ["openbao-0"]);
@@ -67,20 +69,20 @@ describe("snapshots and restore on the real OpenBao", () => {
     assertKeyDecryptsSnapshot(facts, Buffer.from(keys.key, "base64").toString("hex"));
   });
 
-  it("an existing file is not written over", async () => {
+  it("saving a snapshot does not overwrite an existing file", async () => {
     const before = readFileSync(file);
     await assert.rejects(saveSnapshot(source.bao, keys.token, file, 60_000), /EEXIST/);
     assert.deepEqual(readFileSync(file), before);
   });
 
-  it("a token that may not is told so, and leaves no file (I23)", async () => {
+  it("saving a snapshot with an invalid token fails, and leaves no file (I23)", async () => {
     const other = join(folder, "other.snap");
     await assert.rejects(saveSnapshot(source.bao, "s.wrong", other, 60_000), SnapshotProblem);
     assert.throws(() => statSync(other), /ENOENT/);
     assert.throws(() => statSync(`${other}.partial`), /ENOENT/);
   });
 
-  it("a real one that is cut off at any sixteenth is refused (F28)", async () => {
+  it("a real snapshot is refused if it is truncated at any sixteenth of its length (F28)", async () => {
     const whole = readFileSync(file);
     const cut = join(folder, "cut.snap");
     for (let part = 0; part < 16; part++) {
@@ -89,7 +91,7 @@ describe("snapshots and restore on the real OpenBao", () => {
     }
   });
 
-  it("a copy of the stopped store wakes on loopback with its audit device, and has the last write (F23)", async () => {
+  it("a server on a copy of the stopped store starts on loopback with its audit device, and has the last write (F23)", async () => {
     const last = { token: keys.token, body: { value: "the last" } };
     await source.bao.request("POST", "/v1/kv1/last", last);
     await source.stop();
@@ -117,7 +119,7 @@ describe("snapshots and restore on the real OpenBao", () => {
     }
   });
 
-  it("step restore: the stored key opens the restored store, the content and the cluster id are the source's", async () => {
+  it("step restore gives a store that the stored key unseals, with the source's content and cluster id", async () => {
     await target.start(AUDITED(log));
     const empty = new EmptyStoreFixture("restore");
     empty.kube.put(KEY_SECRET, {
@@ -136,7 +138,7 @@ describe("snapshots and restore on the real OpenBao", () => {
     assert.equal((await runPhases(restore, context)).result, "already-done");
   });
 
-  it("the restored store is opened by the stored key after a restart, too (H1)", async () => {
+  it("the stored key also unseals the restored store after a restart (H1)", async () => {
     await target.stop();
     await target.start(AUDITED(log));
     await unseal(target.bao, keys.key);

@@ -15,7 +15,7 @@ import { conceal } from "../../components/openbao/keys/concealed";
 import { underLease } from "../../components/access/underLease";
 import type { AnyInput } from "../support/stepInputs";
 
-describe("the steps rotate-key and revoke-root-token with the real OpenBao", () => {
+describe("stage harden with the real OpenBao:", () => {
   let folder: string;
   let server: RealBao;
   let keys: Keys;
@@ -42,14 +42,14 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     return (reply.body as { data: Record<string, string> } | undefined)?.data ?? {};
   }
 
-  /** A token that the root token makes, which is its parent. */
+  /** Creates a child token of the root token. */
   async function made(policy: string): Promise<string> {
     const call = { token: keys.token, body: { policies: [policy] } };
     const { body } = await server.bao.request("POST", "/v1/auth/token/create", call);
     return (body as { auth: { client_token: string } }).auth.client_token;
   }
 
-  /** The step's world with this token in the config's file. */
+  /** Returns the step's fixture, with this token in the file that the config names. */
   function withToken(token: string, more: Partial<AnyInput> = {}) {
     const tokenFile = join(folder, "token");
     writeFileSync(tokenFile, token);
@@ -60,7 +60,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
   const isKnown = async (token: string) =>
     (await server.bao.request("GET", "/v1/auth/token/lookup-self", { token })).status === 200;
 
-  it("refuses while the program has no other token, or another root token, or one that has ended", async () => {
+  it("step revoke-root-token refuses if the program's own token is the root token, another root token or an invalid token", async () => {
     for (const token of [keys.token, await made("root"), "s.unknown"]) {
       const { context, kube } = withToken(token);
       await assert.rejects(runPhases(revokeRootToken, context), /I44/);
@@ -69,7 +69,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     assert.ok(await isKnown(keys.token));
   });
 
-  it("makes one new encryption key, by whichever token may, and says which right is missing", async () => {
+  it("step rotate-key rotates the encryption key once, with any token that may do so, and otherwise names the missing permission", async () => {
     const term = async () => Number((await asRoot("GET", "sys/key-status"))["term"]);
     const proved = async (policy: string) => {
       const fixture = withToken(await made(policy), { step: "rotate-key" });
@@ -90,21 +90,21 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     assert.equal((await runPhases(rotateKey, lesser.context)).result, "already-done");
   });
 
-  it("refuses from 2.6 on while the other token could not make a root token", async () => {
+  it("step revoke-root-token refuses on OpenBao 2.6 or newer if the program's token could not generate a new root token", async () => {
     const { state, ...said } = await revokeRootToken.observe(withToken(await made("lesser")).context);
     const needsToken = generateRootNeedsToken((await sealStatus(server.bao)).version);
     assert.equal(state, needsToken ? "refuse" : "todo");
     assert.equal(JSON.stringify(said).includes("sys/generate-root-token/*"), needsToken);
   });
 
-  it("refuses where the root token is in another key of the Secret than the config names", async () => {
+  it("step revoke-root-token refuses if the root token is under another key of the Secret than the config names", async () => {
     const { context, kube } = withToken(await made("raft-migration"));
     const init = Buffer.from(JSON.stringify({ keys: [keys.key], root_token: keys.token })).toString("base64");
     kube.put(KEY_SECRET, { data: { "init.json": init } });
     await assert.rejects(runPhases(revokeRootToken, context), prints(/keySecret\.rootToken init\.json/));
   });
 
-  it("refuses while a certificate is leased, also in a child namespace, and leaves it valid", async () => {
+  it("step revoke-root-token refuses while a certificate has a lease, even in a child namespace, and leaves the certificate valid", async () => {
     await asRoot("POST", "sys/namespaces/team", {});
     const inTeam = (path: string, body: object) => asRoot("POST", path, body, "team");
     await inTeam("sys/mounts/pki", { type: "pki" });
@@ -120,7 +120,7 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     assert.equal((await asRoot("GET", `pki/cert/${serial}`, undefined, "team"))["revocation_time"], 0);
   });
 
-  it("revokes it once the leases may end, leaves the tokens that it has made, and takes it out of the key Secret", async () => {
+  it("step revoke-root-token, with rootLeases revoke, revokes the root token but not its child tokens, and removes it from the key Secret", async () => {
     const own = await made("raft-migration");
     const { context, kube } = withToken(own, { harden: { rootToken: "revoke", rootLeases: "revoke" } });
     const fence = { ...context.lease, assertHeld: () => Promise.reject(new Error("the Lease is lost")) };
@@ -131,14 +131,17 @@ describe("the steps rotate-key and revoke-root-token with the real OpenBao", () 
     const { data } = kube.peek<{ data: object }>(KEY_SECRET)!;
     assert.deepEqual(Object.keys(data), ["unseal-key"]);
     assert.equal((await runPhases(revokeRootToken, context)).result, "already-done");
-    // As a run leaves it that dies after it has revoked the token.
+    // This is the state after a run that died just after it had revoked the token.
     const again = withToken(own);
     assert.equal((await runPhases(revokeRootToken, again.context)).result, "done");
     assert.deepEqual(Object.keys(again.kube.peek<{ data: object }>(KEY_SECRET)!.data), ["unseal-key"]);
     await assertRootCanBeMade(own);
   });
 
-  /** As `bao operator generate-root` does. From 2.5.3 up to 2.6 only a setting of the listener allows it. */
+  /**
+   * Does what `bao operator generate-root` does. From 2.5.3 until 2.6, that needs a setting of the listener,
+   * so those versions are skipped.
+   */
   async function assertRootCanBeMade(token: string): Promise<void> {
     const { version } = await sealStatus(server.bao);
     if (/^2\.5\.(?:[3-9]|\d\d)/.test(version)) return;

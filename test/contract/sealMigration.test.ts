@@ -19,7 +19,7 @@ import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 import { conceal } from "../../components/openbao/keys/concealed";
 
-/** Looks again until it holds. */
+/** Polls until `look` returns true. */
 async function eventually(what: string, look: () => Promise<boolean>, seconds = 30): Promise<void> {
   for (const end = Date.now() + seconds * 1000; Date.now() < end; await delay(100)) {
     if (await look().catch(() => false)) return;
@@ -27,7 +27,7 @@ async function eventually(what: string, look: () => Promise<boolean>, seconds = 
   assert.fail(`not within ${seconds} s: ${what}`);
 }
 
-/** Three nodes on Raft that one key opens. */
+/** Three Raft nodes with a single unseal key. */
 class Cluster {
   readonly nodes: readonly RealBao[];
   keys: Keys = { key: "", token: "" };
@@ -51,14 +51,14 @@ class Cluster {
       await sendUnsealKey(bao, { unsealKey: conceal(this.keys.key) });
       await this.serves(at);
     }
-    // Until then the leader has nobody to hand over to.
+    // A leader can step down only if there are other voters.
     await eventually("three voters", async () => {
       const peers = await raftPeers(this.nodes[0]!.bao, this.keys.token);
       return peers.filter(({ voter }) => voter).length === 3;
     });
   }
 
-  /** With this seal in its config. */
+  /** Restarts a node with this seal in its config. */
   async boot(at: number, seal: string): Promise<void> {
     await this.nodes[at]!.stop();
     const known = this.nodes.filter(({ address }) => address !== "");
@@ -67,7 +67,7 @@ class Cluster {
     await this.nodes[at]!.start(PLAIN.replace('node_id = "NODE"\n', () => storage) + seal);
   }
 
-  /** As a restarted standby is opened while the seal changes. */
+  /** Restarts a standby with the new seal, and unseals it with the flag `migrate`. */
   async migrate(at: number, seal: string): Promise<void> {
     await this.boot(at, seal);
     const { bao } = this.nodes[at]!;
@@ -92,7 +92,9 @@ class Cluster {
     );
   }
 
-  /** A standby hands it to the leader, once it knows it. */
+  /**
+   * Writes through this node. It retries, because a standby forwards a write only once it knows the leader.
+   */
   async write(at: number, name: string): Promise<void> {
     const { token } = this.keys;
     const call = { token, body: { value: "x" }, timeoutMs: 10_000 };
@@ -102,7 +104,10 @@ class Cluster {
     });
   }
 
-  /** A node that restarts before it has received the change of the seal asks for the old key again. */
+  /**
+   * Waits until every node has received the change of the seal. A node that restarts earlier asks for the old
+   * key again.
+   */
   async catchUp(): Promise<void> {
     // The new leader accepts a write only after it has changed the seal.
     await this.write(1, "changed");
@@ -116,7 +121,7 @@ class Cluster {
   }
 }
 
-describe("three real servers that change their seal (I45)", () => {
+describe("a seal migration of three real servers (I45)", () => {
   let folder: string;
   let cluster: Cluster;
   before(() => ensureTools(() => undefined, ["bao"]));
@@ -130,7 +135,7 @@ describe("three real servers that change their seal (I45)", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** The key server's stanza and seal key, as the rehearsal has them. */
+  /** Returns the rehearsal's static seal stanza, with a new key in a local file. */
   function staticSeal(text: string, name: string): string {
     const file = join(folder, name);
     writeFileSync(file, newKey());
@@ -139,7 +144,8 @@ describe("three real servers that change their seal (I45)", () => {
 
   async function all(seal: string, type: string): Promise<void> {
     await cluster.migrate(1, seal);
-    // The store still has the old seal. The server says so, from 2.5 on by an error, and serves.
+    // The store still has the old seal. The server reports that, from 2.5 on with an error, but it serves
+    // requests.
     const pending = await sealStatus(cluster.nodes[1]!.bao);
     assert.equal(pending.betweenSeals ?? pending.migrating, true);
     await cluster.migrate(2, seal);
@@ -149,7 +155,7 @@ describe("three real servers that change their seal (I45)", () => {
     let seen = "";
     for (const at of [0, 1, 2]) {
       await cluster.boot(at, seal);
-      // Without anybody's key.
+      // Nobody submits a key here.
       await eventually(`node ${at} to open itself`, async () => {
         const { betweenSeals, migrating, ...status } = await sealStatus(cluster.nodes[at]!.bao);
         seen = JSON.stringify({ at, betweenSeals, migrating, ...status });
@@ -162,7 +168,7 @@ describe("three real servers that change their seal (I45)", () => {
     await cluster.write(0, "after");
   }
 
-  it("static: the way back is open until one of them leads, and then each opens itself", async () => {
+  it("to the static seal can be undone on a standby before it leads, and ends with every server unsealing itself", async () => {
     const seal = staticSeal(STATIC, "seal");
     await cluster.migrate(1, seal);
     await cluster.boot(1, "");
@@ -172,7 +178,7 @@ describe("three real servers that change their seal (I45)", () => {
     await all(seal, "static");
   });
 
-  it("transit: a key server that is away keeps the first standby down, and no other", async () => {
+  it("to the transit seal keeps only the first standby down while the key server is unavailable, and completes once it is back", async () => {
     const keys = new RealBao(mkdtempSync(join(folder, "keys-")));
     const own = PLAIN + staticSeal(/seal "static"[^}]*\}/.exec(CONFIG)![0], "kms");
     await keys.start(own);

@@ -23,13 +23,13 @@ async function init(server: RealBao, body: object): Promise<Init> {
   return reply.body as Init;
 }
 
-describe("seals of the real OpenBao", () => {
+describe("unsealing the real OpenBao", () => {
   let folder: string;
   before(() => ensureTools(() => undefined, ["bao"]));
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "seals-"))));
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("key shares of which some are enough are given one after another, and no more of them", async () => {
+  it("works with the key Secret's shares, where 3 of 5 shares give the same key as all 5", async () => {
     const server = new RealBao(folder);
     await server.start(FILE_STORAGE);
     const { keys_base64: shares } = await init(server, { secret_shares: 5, secret_threshold: 3 });
@@ -44,7 +44,7 @@ describe("seals of the real OpenBao", () => {
     await server.stop();
   });
 
-  it("auto-unseal: the trial's copy opens itself twice, and says so where it does not reach the key", async () => {
+  it("is automatic at each start of the trial's test server with auto-unseal, and the trial reports a seal error if the key is missing", async () => {
     const file = join(folder, "seal.key");
     writeFileSync(file, randomBytes(32));
     const seal = `seal "static" {\n  current_key_id = "one"\n  current_key = "file://${file}"\n}\n`;

@@ -1,4 +1,4 @@
-// How the real OpenBao judges a server config in jobs/tryConfig.sh.
+// Tests how the real OpenBao judges a server config in jobs/tryConfig.sh.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
@@ -14,15 +14,15 @@ function judge(config: string, started = config, hasFiles = true): ScriptRun {
   return job.run(`exec "${toolPath("bao")}" "$@"`, { "config-0.hcl": config, "dry-start.json": dryStart });
 }
 
-describe("OpenBao's verdict on a server config", function () {
+describe("the trial of a server config with the real OpenBao", function () {
   this.timeout(60_000);
 
   for (const [title, config] of Object.entries({
     "an unknown setting": `${raft('performance_multiplier = 1\n  max_entry_size = "2097152"')}unknown = true\n`,
     JSON: '\n{"storage": {"raft": {"path": "/none"}}}',
-    "a seal, without contacting it": `${raft()}seal "transit" {\n  address = "http://127.0.0.1:1"\n  token = "env://NONE"\n}\n`,
-    "a certificate that only the real pod has": raft() + TLS,
-    "an interface that only the real pod has": `${raft()}api_addr = "{{ GetInterfaceIP \`none0\` }}"\n`,
+    "a transit seal whose server cannot be reached": `${raft()}seal "transit" {\n  address = "http://127.0.0.1:1"\n  token = "env://NONE"\n}\n`,
+    "a TLS certificate file that only the real pod has": raft() + TLS,
+    "a network interface that only the real pod has": `${raft()}api_addr = "{{ GetInterfaceIP \`none0\` }}"\n`,
   }))
     it(`accepts ${title}`, () => assert.deepEqual(judge(config, config, false).result, { accepted: true }));
 
@@ -35,7 +35,7 @@ describe("OpenBao's verdict on a server config", function () {
     [raft('max_entry_size = "large"'), /storage of type raft/],
     [`${raft()}log_level = "loud"\n`, /log level/],
   ] as const)
-    it(`refuses with ${reason.source} (F114)`, () => {
+    it(`refuses a faulty config with a message that matches ${reason.source} (F114)`, () => {
       const { code, result } = judge(config);
       assert.match(String(result["said"]), reason);
       assert.equal(code, 25);
@@ -47,7 +47,7 @@ describe("OpenBao's verdict on a server config", function () {
     'max_lease_ttl = "hunter2"\n',
     'ui = "hunter2"\n',
   ])
-    it(`quotes no value of ${config.trim()}`, () => {
+    it(`refuses the faulty line ${config.trim()} without printing its value`, () => {
       const { code, output } = judge(config, "");
       assert.equal(code, 25);
       assert.doesNotMatch(output, /hunter2/);

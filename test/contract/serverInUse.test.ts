@@ -28,8 +28,8 @@ const RECREATED = (n: number): [string, object, string?][] => [
   ["auth/approle/role/preview", { token_ttl: 60 }],
 ];
 
-// The tests follow one store from file storage to Raft, so each needs those before it.
-describe("loss beside clients that delete, with the real OpenBao", () => {
+// The tests follow one store from file storage to Raft, so each test depends on the earlier ones.
+describe("the detection of lost data while clients delete and recreate items, with the real OpenBao,", () => {
   const job = new JobScript("carry.sh");
   let server: RealBao;
   let keys: Keys;
@@ -109,7 +109,7 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
   });
   after(() => server.stop());
 
-  it("is not found if a secret is created, read and created again within a second", async () => {
+  it("reports no regression if a secret is deleted and created again within a second", async () => {
     const inventories: Inventory[] = [];
     for (let n = 0; n < 10; n++) {
       await call("DELETE", "apps/metadata/preview");
@@ -123,7 +123,7 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
       );
   });
 
-  it("is not found where clients only delete and recreate, also while the content is read", async () => {
+  it("reports no loss if clients only delete and recreate items, even while the inventory is taken", async () => {
     for (let pass = 0; pass < 15; pass++) {
       baseline = await readBesideClients();
       assert.equal((await judge()).lost, 0);
@@ -142,7 +142,7 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
     "an altered entry": () => `cp ${shop}/_s2 ${shop}/_s1`,
     "an emptied mount": () => `rm -r ${shop}`,
   }))
-    it(`stops the copy at ${what}`, () => {
+    it(`stops the copy to Raft at ${what}, and leaves the file storage unchanged`, () => {
       const original = readFileSync(join(job.data, shop, "_s1"));
       const { result, output } = carry(damage());
       assert.equal(result["problem"], "manifests-differ", output);
@@ -152,7 +152,7 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
       );
     });
 
-  it("is not found on Raft after an intact copy", async () => {
+  it("reports the clients' deletes, but no loss, on Raft after an intact copy", async () => {
     const { code, output } = carry();
     assert.equal(code, 0, output);
     await startOnRaft();
@@ -162,12 +162,12 @@ describe("loss beside clients that delete, with the real OpenBao", () => {
     }
   });
 
-  it("stops the comparison at a mount that is emptied below the API", async () => {
+  it("stops the comparison if a mount's secrets were removed directly from the storage", async () => {
     for (let n = 1; n < 20; n++) await call("DELETE", `sys/raw/${shop}/s${n}`);
     await refuses(judge(), "F23", /a mount had 2[01] KV secrets, and now has [01] /);
   });
 
-  it("stops the comparison at a mount that vanishes at the second start, as mounts do with OpenBao 2.6", async () => {
+  it("stops the comparison if a mount vanishes at the second start, as mounts can with OpenBao 2.6", async () => {
     const { storage } = (await listMounts(server.bao, keys.token)).find(({ path }) => path === "archive/")!;
     await call("DELETE", `sys/raw/${storage.replace("logical", "core/mounts")}`);
     await startOnRaft();

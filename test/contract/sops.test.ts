@@ -18,7 +18,7 @@ import { filesWith, encodingsOf, textsWith } from "../../rehearsal/claims/leaks/
 import { concealedKeys } from "../support/fixtures/concealedKeys";
 import { conceal } from "../../components/openbao/keys/concealed";
 
-/* What the copy of the keys in Git relies on in the real sops and in age. */
+/** Tests the behaviour of the real sops and age on which the encrypted copy of the keys in Git relies. */
 
 const there = locate(partOf("sops")).found !== undefined;
 const FILE = "k8s/openbao/unseal.sops.yaml";
@@ -27,7 +27,7 @@ const CONCEALED = concealedKeys(KEYS);
 const SECRET = { name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" };
 
 const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
-(there ? describe : describe.skip)(`sops contract${title}`, () => {
+(there ? describe : describe.skip)(`the encrypted key file in Git, with the real sops${title},`, () => {
   let made: LandingCheckout;
   let place: SopsKeyPlace;
   const { identity, recipient } = ageIdentity();
@@ -71,7 +71,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
   }
   const write = () => writeSopsKeyFile(place, CONCEALED, new Set(), () => Promise.resolve());
 
-  it("is written, read back as the same, and opened by sops itself as the Secret that Flux would apply", async () => {
+  it("is read back unchanged, and sops decrypts it to the Secret that Flux would apply", async () => {
     const seen = await write();
     assert.equal(seen.state, "same");
     assert.deepEqual(seen.recipients, [recipient]);
@@ -85,7 +85,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     });
   });
 
-  it("tells another generation, and says so where no identity opens it", async () => {
+  it("is reported as different or old if it has other keys, and as unreadable if no age identity decrypts it", async () => {
     await write();
     assert.equal(
       (await readSopsKeyFile(place, { ...CONCEALED, unsealKey: conceal("another") })).state,
@@ -99,17 +99,17 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     assert.equal((await readSopsKeyFile(place, CONCEALED)).state, "unreadable");
   });
 
-  it("that was changed by one character is refused: the authentication code is checked", async () => {
+  it("is refused if one unencrypted character was changed, because sops checks its MAC", async () => {
     await write();
     const file = join(made.plan.checkout, FILE);
     const text = readFileSync(file, "utf8").replace("namespace: openbao", "namespace: openbaz");
     writeFileSync(file, text);
     made.commitAll();
-    // Only a MAC over the whole file sees what lies in the open.
+    // Only a MAC over the whole file covers the unencrypted fields.
     await assert.rejects(readSopsKeyFile(place, CONCEALED), /sops decrypt ended with (51|1) /);
   });
 
-  it("is not written by a rule that leaves values in the open, and not without a rule for its path", async () => {
+  it("is not written if the creation rule would leave the keys unencrypted, or if no rule matches its path", async () => {
     rules(`encrypted_regex: ^data$\n    age: ${recipient}`);
     await assert.rejects(write(), /key "unseal-key" not encrypted/);
     await assert.rejects(
@@ -119,7 +119,7 @@ const title = there ? "" : " (SKIPPED: no sops on PATH, and none is built)";
     assert.equal(made.git("status", "--porcelain"), "");
   });
 
-  it("leaves the keys in no file, argument or environment (sampled while sops runs)", async () => {
+  it("is written without exposing the keys in any file, argument or environment variable (sampled while sops runs)", async () => {
     const secrets = Object.values(KEYS).flatMap(encodingsOf);
     const watch: ProcessWatch = watchProcesses(process.pid, { everyMs: 2 });
     await write();

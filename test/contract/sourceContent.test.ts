@@ -19,7 +19,7 @@ const FILE = PLAIN.replace(/storage "raft" \{[^}]*\}/, 'storage "file" {\n  path
   "",
 );
 
-describe("the content of a rehearsal's source, on a real OpenBao", () => {
+describe("the generated content of the rehearsal's source, on a real OpenBao,", () => {
   const content = { seed: "contract", keys: 120, namespaces: 3 };
   const folder = mkdtempSync(join(tmpdir(), "source-content-"));
   const server = new RealBao(folder);
@@ -54,7 +54,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
 
   const differences = () => verifySource(server.bao, keys.token, content);
 
-  it("is found whole after a restart, for which the server asks the issuer", async () => {
+  it("is verified as complete after a restart, in which the server fetches the JWT issuer's keys", async () => {
     await server.stop();
     asked = [];
     await server.start(FILE);
@@ -72,7 +72,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     assert.deepEqual(found.sort(), ["_bob.temp", "_notes.temp", "bob.temp/", "build.temp/"]);
   });
 
-  it("is missed where a namespace has lost a mount, an auth method or a policy", async () => {
+  it("is reported as incomplete if a namespace has lost a mount, an auth method or a policy", async () => {
     const [child, other] = ["team-a", "team-b"].map((name) => root.inNamespace(name)) as [
       BaoSession,
       BaoSession,
@@ -88,7 +88,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     ]);
   });
 
-  it("is missed where JWT auth, or a name that ends in .temp, is gone", async () => {
+  it("is reported as incomplete if the JWT auth method, or an item whose name ends in .temp, is gone", async () => {
     const before = await differences();
     for (const path of [
       "sys/auth/jwt",
@@ -109,7 +109,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     );
   });
 
-  it("is missed where a namespace has lost its issuer of identity tokens", async () => {
+  it("is reported as incomplete if a namespace has lost its issuer of identity tokens", async () => {
     const before = await differences();
     for (const namespace of ["", "team-a"])
       await root.inNamespace(namespace).call("POST", "identity/oidc/config", { issuer: "" });
@@ -120,7 +120,7 @@ describe("the content of a rehearsal's source, on a real OpenBao", () => {
     );
   });
 
-  it("is missed where the root namespace has lost its mounts, as some moved stores do", async () => {
+  it("is reported as incomplete if the root namespace has lost its KV mount, as some migrated stores do", async () => {
     await root.call("DELETE", "sys/mounts/secret");
     assert.match((await differences()).at(-1) ?? "", /^secret\/data\/rehearsal\/witness: found nothing/);
   });

@@ -32,13 +32,13 @@ const CHECKOUT = resolve(__dirname, "../..");
 const LAUNCHER = join(CHECKOUT, "components/cli/launch.cjs");
 const DEV = `organization/${PROJECT}/dev`;
 
-/** Two stacks of one project on a backend of its own; the cluster is in memory, Pulumi is real. */
+/** Two stacks of one project, on their own backend. Pulumi is real, and the cluster is in memory. */
 class TwoStacks {
   readonly dir = mkdtempSync(join(tmpdir(), "stage-contract-"));
   private readonly env: NodeJS.ProcessEnv;
 
   constructor() {
-    // The project's own settings; only the program is another one.
+    // Uses the project's real settings, and replaces only the program.
     for (const part of ["Pulumi.yaml", "package.json", "tsconfig.json", "node_modules"]) {
       symlinkSync(join(CHECKOUT, part), join(this.dir, part));
     }
@@ -62,7 +62,7 @@ class TwoStacks {
       PULUMI_BACKEND_URL: `file://${join(this.dir, "state")}`,
       PULUMI_CONFIG_PASSPHRASE: "contract",
       [VERBOSE]: "1",
-      // The status that ends a stage must find no cluster.
+      // The status report at the end of a stage must not find a real cluster.
       KUBECONFIG: join(this.dir, "no-kubeconfig"),
       NODE_OPTIONS: "",
     };
@@ -79,7 +79,7 @@ class TwoStacks {
     this.write("Pulumi.prod.yaml", stringify({ config }));
   }
 
-  /** Stack dev exports this evidence. */
+  /** Makes stack dev export this evidence. */
   async rehearse(value: Evidence): Promise<void> {
     this.write("evidence.json", JSON.stringify(value));
     const run = await this.pulumi(["up", "--stack", "dev", "--yes", "--skip-preview"]);
@@ -90,7 +90,7 @@ class TwoStacks {
     return this.start("pulumi", [...args, "--non-interactive", "--color", "never"], more).ended;
   }
 
-  /** An update of stack prod that is killed while its step acts. */
+  /** Starts an update of stack prod, and kills it while its step runs. */
   async killedUpdate(): Promise<void> {
     this.write("act.sh", "touch began; sleep 120\n");
     const { child, ended } = this.start("pulumi", [
@@ -108,17 +108,17 @@ class TwoStacks {
     await this.pulumi(["cancel", "prod", "--yes"]);
   }
 
-  /** `npm run stage -- …`, with nobody at a terminal. */
+  /** Runs `npm run stage -- …` without a terminal. */
   stage(...args: string[]) {
     return this.start(process.execPath, [LAUNCHER, "stage", ...args]).ended;
   }
 
-  /** The same as users have it, without the list of all checks. */
+  /** Runs the stage as users do, without the verbose list of all checks. */
   quietStage(...args: string[]) {
     return this.start(process.execPath, [LAUNCHER, "stage", ...args], { [VERBOSE]: "" }).ended;
   }
 
-  /** The same in a terminal, which `script` provides. Each question gets the next answer. */
+  /** Runs the stage in a terminal, which `script` provides. Each question gets the next answer. */
   stageInTerminal(answers: string[], ...args: string[]) {
     const line = [process.execPath, LAUNCHER, "stage", ...args].map(quoteForShell).join(" ");
     const { child, ended } = this.start("script", ["-qec", line, "/dev/null"], { [VERBOSE]: "" });
@@ -146,7 +146,7 @@ class TwoStacks {
   }
 }
 
-describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
+describe("running a stage with the real Pulumi (hazard F64):", () => {
   let stacks: TwoStacks;
   let good: Evidence;
 
@@ -164,19 +164,19 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
   after(() => rmSync(stacks.dir, { recursive: true, force: true }));
   beforeEach(() => stacks.configure({ stage: "network", rehearsal: { stack: DEV } }));
 
-  /** The preview, with its wrapped findings joined again. */
+  /** Runs the preview, and joins the wrapped lines of its findings. */
   const preview = async () => {
     const { code, text } = await stacks.pulumi(["preview", "--stack", "prod"]);
     return { code, text: text.replace(/\s+/g, " ") };
   };
 
-  it("preview takes the other stack's evidence, and shows it", async () => {
+  it("the preview accepts the evidence that the rehearsal's stack exports, and shows it", async () => {
     const run = await preview();
     assert.equal(run.code, 0, run.text);
     assert.match(run.text, /PASS +rehearsal-evidence +every +run run-a of stack organization\/.*: network/);
   });
 
-  it("a stack that is not there, and faults of the config, are shown together", async () => {
+  it("the preview reports a missing rehearsal stack together with errors in the config", async () => {
     stacks.configure({ stage: "network", replicas: 4, rehearsal: { stack: `organization/${PROJECT}/gone` } });
     const run = await preview();
     assert.notEqual(run.code, 0);
@@ -188,14 +188,14 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     assert.doesNotMatch(run.text, /organization|backend/);
   });
 
-  it("a stage beyond the rehearsal, and no rehearsal, are refused", async () => {
+  it("the preview refuses a stage that the rehearsal did not pass, and a stack without any rehearsal", async () => {
     stacks.configure({ stage: "backup", rehearsal: { stack: DEV } });
     assert.match((await preview()).text, /- rehearsal-evidence: stage backup was not passed/);
     stacks.configure({ stage: "network" });
     assert.match((await preview()).text, /- rehearsal-evidence: there is no rehearsal\.prod\.evidence\.json/);
   });
 
-  it("evidence under another run's id is refused", async () => {
+  it("the preview refuses evidence whose records belong to another run id", async () => {
     await stacks.rehearse({ ...good, runId: "run-b" });
     assert.match(
       (await preview()).text,
@@ -204,14 +204,14 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     await stacks.rehearse(good);
   });
 
-  it("npm run stage --json prints the gate's report alone", async () => {
+  it("npm run stage --json prints only the gate's report", async () => {
     const run = await stacks.stage("prod", "network", "--json");
     assert.equal(run.code, 0, run.text);
     const report = JSON.parse(run.stdout) as { blocked: boolean; stage: string };
     assert.deepEqual([report.blocked, report.stage], [false, "network"]);
   });
 
-  it("an update in a world that moved since its preview is refused, with the difference", async () => {
+  it("the update is refused if the cluster has changed since its preview, and names the difference", async () => {
     const bound = { [BOUND_PLAN]: join(stacks.dir, "bound.json") };
     const plan = join(stacks.dir, "plan.json");
     const seen = await stacks.pulumi(["preview", "--stack", "prod", "--save-plan", plan], bound);
@@ -228,8 +228,8 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     assert.doesNotMatch(run.text, /local:Command act created/);
   });
 
-  it("takes each form of config command that a remedy prints", async () => {
-    // Without --plaintext, Pulumi takes such a value for a secret.
+  it("Pulumi accepts each form of config command that a remedy prints", async () => {
+    // Without --plaintext, Pulumi mistakes such a value for a secret.
     const name = "openbao-unseal-keys-7f9c2ba4e88f827d";
     for (const command of [
       setConfig({ tokenFile: name }),
@@ -276,7 +276,7 @@ describe("evidence and bound plans with the real Pulumi (hazard F64)", () => {
     assert.equal((await stacks.pulumi(["destroy", "--stack", "prod", "--yes", "--skip-preview"])).code, 0);
   });
 
-  it("npm run stage asks, and without an answer does nothing; with --yes it carries the plan out, also after a killed update", async () => {
+  it("npm run stage does nothing if nobody confirms, and runs the plan with --yes, even after a killed update", async () => {
     const asked = await stacks.stage("prod", "network");
     assert.deepEqual([asked.code, /nobody answered/.test(asked.text)], [10, true], asked.text);
     // A killed update leaves a pending operation in the state.

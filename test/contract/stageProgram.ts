@@ -8,7 +8,10 @@ import { passGate } from "../../components/gate/gate";
 import { readRehearsal } from "../../components/gate/read/backup/readRehearsal";
 import { inProduction, SECRET, standaloneFixture } from "../support/fixtures/gateFixture";
 
-/** The program's own gate over a cluster in memory: stack "dev" exports a file's evidence, "prod" asks for it. */
+/**
+ * Runs the program's real gate on a cluster in memory. Stack "dev" exports the evidence from a file, and
+ * stack "prod" requires it.
+ */
 async function program() {
   const at = (name: string) => join(process.cwd(), name);
   if (pulumi.getStack() === "dev") {

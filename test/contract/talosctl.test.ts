@@ -18,7 +18,7 @@ const RULE = networkRule(OPTIONS.nodeSubnets);
 const BLOCK = "apiVersion: v1alpha1\nkind: NetworkDefaultActionConfig\ningress: block\n";
 const JSON_PATCH = "- op: add\n  path: /machine/kubelet/extraArgs\n  value: {a: b}\n";
 
-describeWith("talosctl", "talosctl contract (H4, F44)", () => {
+describeWith("talosctl", "the real talosctl (H4, F44)", () => {
   let folder: string;
   before(() => {
     folder = tempFolder("talos");
@@ -53,7 +53,7 @@ describeWith("talosctl", "talosctl contract (H4, F44)", () => {
     return validated(talosctl("gen", "config", ...cluster, ...output, ...earlier, ...patches));
   }
 
-  it("adds the rule of stage network to an existing machine config, for subnets of both families", () => {
+  it("adds the firewall rule of stage network to an existing machine config, for IPv4 and IPv6 subnets", () => {
     const before = generated(BLOCK);
     const { nodeSubnets } = talosSchema.parse({
       nodeSubnets: ["10.0.0.0/24", "10.1.0.7/32", "FD00:0:0::/64"],
@@ -64,22 +64,22 @@ describeWith("talosctl", "talosctl contract (H4, F44)", () => {
   });
 
   for (const [what, source] of Object.entries({
-    "the firewall's default": `# ours\n---\n${BLOCK}`,
-    "a patch of the machine": "machine:\n  sysctls:\n    vm.max_map_count: '262144'",
-    "a patch in JSON": '{"machine": {"sysctls": {"vm.max_map_count": "262144"}}}\n',
-    "a separator at its end": `${BLOCK}---\n`,
-    "the line ends of Windows": BLOCK.replaceAll("\n", "\r\n"),
+    "the firewall's default action": `# ours\n---\n${BLOCK}`,
+    "other machine settings": "machine:\n  sysctls:\n    vm.max_map_count: '262144'",
+    "JSON content": '{"machine": {"sysctls": {"vm.max_map_count": "262144"}}}\n',
+    "a document separator at its end": `${BLOCK}---\n`,
+    "Windows line endings": BLOCK.replaceAll("\n", "\r\n"),
   }))
-    it(`gets the rule of stage land, and nothing else, from a file with ${what}`, () => {
+    it(`finds only the firewall rule added after stage land has edited a patch file with ${what}`, () => {
       assert.deepEqual(generated(talosEdit(source, OPTIONS)), [...generated(source), RULE]);
     });
 
-  it("gets only the new subnets from a file whose rule stage land has corrected", () => {
+  it("finds only the new subnets after stage land has corrected an outdated rule in the patch file", () => {
     const outdated = talosEdit(BLOCK, { ...OPTIONS, nodeSubnets: ["10.9.0.0/16"] });
     assert.deepEqual(generated(talosEdit(outdated, OPTIONS)), [...generated(BLOCK), RULE]);
   });
 
-  it("takes the new file that a refusal asks for, before stage land and after it", () => {
+  it("accepts the new patch file that stage land asks for in place of a JSON patch, both before and after stage land edits it", () => {
     let advice = "";
     assert.throws(
       () => talosEdit(JSON_PATCH, OPTIONS),
@@ -95,15 +95,15 @@ describeWith("talosctl", "talosctl contract (H4, F44)", () => {
   });
 
   for (const [what, wrong] of [
-    ["a key of another name", { ...RULE, ingres: [] }],
-    ["a subnet without its length", { ...RULE, ingress: [{ subnet: "10.0.0.0" }] }],
+    ["a misspelled key", { ...RULE, ingres: [] }],
+    ["a subnet without a prefix length", { ...RULE, ingress: [{ subnet: "10.0.0.0" }] }],
     ["no port", { ...RULE, portSelector: { protocol: "tcp" } }],
   ] as const)
-    it(`rejects a rule with ${what}, so these tests would notice one`, () => {
+    it(`rejects a firewall rule with ${what}, which shows that these tests would notice a wrong rule`, () => {
       assert.throws(() => generated(stringify(wrong)), /ingres\b|10\.0\.0\.0|port/);
     });
 
-  it("knows every argument of stage network, and gets as far as its own config, which names no node", async () => {
+  it("accepts every argument that stage network passes, and fails only because its talosconfig names no endpoint", async () => {
     const saved = process.env;
     const config = join(folder, "talosconfig");
     writeFileSync(config, "context: none\ncontexts:\n  none: {}\n");

@@ -23,7 +23,7 @@ const KEYS = {
   signing: { type: "ed25519" },
 };
 
-describe("the old ciphertexts of transit on the real OpenBao", () => {
+describe("the inventory's test ciphertexts for transit keys, on the real OpenBao,", () => {
   const folder = mkdtempSync(join(tmpdir(), "transit-contract-"));
   const server = new RealBao(folder);
   let keys: Keys;
@@ -55,7 +55,7 @@ describe("the old ciphertexts of transit on the real OpenBao", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("are made by each key that can decrypt them, and by no other", () => {
+  it("are created for each key that can decrypt them, and for no other key", () => {
     const found = first.entries.filter(({ probe }) => probe !== undefined).map(({ name }) => name);
     assert.deepEqual(
       found.sort(),
@@ -63,7 +63,7 @@ describe("the old ciphertexts of transit on the real OpenBao", () => {
     );
   });
 
-  it("decrypt to what they were after a restart and a rotation", async () => {
+  it("still decrypt after a restart and a key rotation", async () => {
     await server.stop();
     await server.start();
     await unseal(server.bao, keys.key);
@@ -73,7 +73,7 @@ describe("the old ciphertexts of transit on the real OpenBao", () => {
     assert.deepEqual([verdict, decrypted, newer.length], ["equal", DECRYPTING.length, 1]);
   });
 
-  it("are given up with the versions that a client closed, and with a key that it soft-deleted", async () => {
+  it("cause only a warning if a client has raised min_decryption_version or soft-deleted the key", async () => {
     await call("transit/keys/closed/rotate");
     await call("transit/keys/closed/config", { min_decryption_version: 2 });
     await call("transit/keys/deleted/soft-delete", {}, "DELETE");
@@ -81,7 +81,7 @@ describe("the old ciphertexts of transit on the real OpenBao", () => {
     assert.deepEqual([verdict, decrypted, changed.length], ["warn", DECRYPTING.length - 2, 2]);
   });
 
-  it("fail the comparison when a key of the same name is another one", async () => {
+  it("fail the comparison if a key was replaced by a new key of the same name", async () => {
     await call("transit/keys/chacha/config", { deletion_allowed: true });
     await call("transit/keys/chacha", {}, "DELETE");
     await call("transit/keys/chacha", KEYS.chacha);

@@ -27,7 +27,10 @@ function assertOnly(affects: RegExp | undefined, found: readonly string[]): void
   assert.ok(affects === undefined || found.length > 0, "the remedy has changed nothing");
 }
 
-/** Does what `keepRest` says: returns the value `name` with its present content, followed by `added`. */
+/**
+ * Follows the advice of `keepRest`, and returns the value `name` with its present content, followed by
+ * `added`.
+ */
 function withRest(present: Values, name: string, added: unknown): Values {
   const own = at(present, ...name.split("."));
   if (typeof own === "string")
@@ -62,7 +65,7 @@ function snippetIn(parts: readonly RemedyPart[]): string {
 }
 
 for (const [title, chart] of Object.entries(CHARTS))
-  describe(`remedies that change Helm values, on ${title}`, () => {
+  describe(`the advice to change Helm values, rendered with ${title}:`, () => {
     let defaults: Values;
     before(() => {
       defaults = parse(
@@ -73,7 +76,7 @@ for (const [title, chart] of Object.entries(CHARTS))
     for (const printed of PRINTED) {
       const given = nested(printed.given ?? {});
       for (const [user, own] of Object.entries({ ...USERS, OpenShift: { global: { openshift: true } } }))
-        it(`${printed.title} changes only what it names, with ${user}`, async () => {
+        it(`the remedy for ${printed.title} changes only the intended fields, for a user with ${user}`, async () => {
           const values = merged(own, given);
           const before = render(chart, values);
           const parts = await remedyFor(printed, before);
@@ -85,7 +88,7 @@ for (const [title, chart] of Object.entries(CHARTS))
           assertOnly(printed.affects, differences(before, render(chart, values, snippet, ...kept)));
         });
 
-      it(`${printed.title} nests its values if the chart is a dependency`, async () => {
+      it(`the remedy for ${printed.title} nests its values under the dependency's name if the chart is a dependency`, async () => {
         const before = render(chart, given);
         const wrapped = await remedyFor(printed, before, configOf({ helmRelease: { dependency: "bao" } }));
         assert.deepEqual(parse(snippetIn(wrapped)), {
@@ -102,14 +105,14 @@ for (const [title, chart] of Object.entries(CHARTS))
         differences(render(chart, values), render(chart, values, change));
 
       if (replaces)
-        it(`${name} drops something else if it is simply set`, () =>
+        it(`setting ${name} by itself drops other content, so the advice must say to keep that`, () =>
           assert.ok(
             users.some((values) => effect(values, nested({ [name]: to })).some((one) => one.startsWith("-"))),
           ));
 
       // The remedies print the whole security context, which the tests above render.
       if (!name.includes("securityContext"))
-        it(`${name} changes only what it names${replaces ? " if the rest is kept" : ""}`, () => {
+        it(`setting ${name} changes only the intended fields${replaces ? " if its present content is kept" : ""}`, () => {
           for (const values of users)
             assertOnly(
               affects,

@@ -42,7 +42,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
   this.timeout(600_000);
   const file = new Installation(SETTINGS);
   const raft = new Installation(SETTINGS);
-  /** This one is on Raft with `disable_cache`, and with the `max_entry_size` for its content. */
+  /** An installation on Raft with `disable_cache`, and with a `max_entry_size` that fits its content. */
   const cured = new Installation(SETTINGS);
   let curedLimit: number;
 
@@ -74,7 +74,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.deepEqual(kept, { file: [true, true], raft: [false, true], cured: [true, true] });
   });
 
-  it("no request turns off the cache of an existing transit mount, and resizing it destroys a key", async () => {
+  it("no request turns off the cache of an existing transit mount, and resizing the cache destroys a key that is only in memory", async () => {
     const { api } = raft;
     await api.mount("tuned", "transit");
     await api.write("sys/mounts/tuned/tune", { force_no_cache: true });
@@ -91,7 +91,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.match(JSON.stringify(await cured.api.send("GET", "transit/cache-config")), /caching is disabled/);
   });
 
-  it("a key that is only in memory can be read but is not listed, and disable_upsert prevents another", async () => {
+  it("a transit key that is only in memory can be read but is not listed, and disable_upsert prevents such keys", async () => {
     const { api } = raft;
     await api.mount("listed", "transit");
     await encrypt(api, "listed", "stored");
@@ -103,7 +103,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.equal(await api.status("GET", "listed/keys/another"), 404);
   });
 
-  describe("the rescue of a lost transit key and of a lost rotation", () => {
+  describe("the rescue of a transit key, and of a key version, that exist only in the leader's memory", () => {
     const REMEDIES = ["rotate", "soft-delete-restore"];
     const encrypted = new Map<string, Encrypted[]>();
     const decryptAll = (remedy: string): Promise<boolean[]> =>
@@ -120,13 +120,14 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
       await raft.changeLeader();
     });
 
-    it("is needed for both", async () => assert.deepEqual(await decryptAll("none"), [false, false]));
+    it("is needed, because a change of leader otherwise loses both", async () =>
+      assert.deepEqual(await decryptAll("none"), [false, false]));
 
     for (const remedy of REMEDIES)
-      it(`works with ${remedy} before the change of leader`, async () =>
+      it(`works if ${remedy} is called before the change of leader`, async () =>
         assert.deepEqual(await decryptAll(remedy), [true, true]));
 
-    it("leaves the version out of the archive, so only a rewrapped value survives min_decryption_version", async () => {
+    it("leaves the version out of the key's archive, so only a rewrapped ciphertext survives a change of min_decryption_version", async () => {
       const { api } = raft;
       for (const old of encrypted.get("rotate")!) {
         const reply = await api.write(`transit/rewrap/${old.key}`, { ciphertext: old.ciphertext });
@@ -162,14 +163,14 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.deepEqual(lost, { file: [], raft: ["unused"], cured: ["unused"] });
   });
 
-  it("Raft refuses an entry above 1 MiB, and the program's limit lets the largest entry double", async () => {
+  it("Raft refuses an entry above 1 MiB by default, and the program's max_entry_size lets the largest entry double", async () => {
     const statuses = await compare(({ api }) =>
       api.status("POST", "kv/data/large", secretOf(2 * LARGEST_BYTES)),
     );
     assert.deepEqual(statuses, { file: 200, raft: 500, cured: 200 });
   });
 
-  it("requests that wait for a silent database block KV v2 and transit on Raft, while health is 200", async () => {
+  it("requests that wait for an unresponsive database block KV v2 and transit on Raft, while sys/health still answers 200", async () => {
     const useOtherMounts = (api: ApiClient): Promise<number[]> =>
       Promise.all([
         api.status("GET", "kv/data/small"),
@@ -207,14 +208,14 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     );
   });
 
-  it("a request that a standby forwards loses the listener's max_request_json_strings after 2.4", async () => {
+  it("a request that a standby forwards ignores the listener's max_request_json_strings in versions after 2.4", async () => {
     const batch = { batch_input: Array.from({ length: 1100 }, () => PLAINTEXT) };
     for (const { api } of [file, raft]) await api.write("transit/encrypt/batch", batch);
     const forwarded = await raft.clientOf(raft.standbys[0]!).send("POST", "transit/encrypt/batch", batch);
     assert.equal(forwarded.status === 200, await isVersion24(), textsAt(forwarded.body, "errors").join());
   });
 
-  it("a request that a standby forwards loses the header with a client certificate, which 2.4 never reads", async () => {
+  it("a request that a standby forwards loses the client certificate's header, which version 2.4 does not read at all", async () => {
     const logIn = async ({ api }: Installation, clients: ApiClient[]): Promise<boolean[]> => {
       await api.mount("pki", "pki");
       const issued = await api.write("pki/root/generate/internal", { common_name: "app", key_type: "ec" });
@@ -231,7 +232,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.deepEqual(await logIn(raft, [raft.api, raft.clientOf(raft.standbys[0]!)]), [readsHeader, false]);
   });
 
-  it("the OIDC issuer follows the leader, unless it is configured", async () => {
+  it("the OIDC issuer changes with the leader on Raft, unless it is configured", async () => {
     await cured.api.write("identity/oidc/config", { issuer: "https://openbao.example" });
     const isStable = await compare(async (one) => {
       const readIssuer = async (): Promise<string | undefined> =>
@@ -244,7 +245,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
   });
 
   describe("requests that leave a server unusable, and therefore come last", () => {
-    it("without the cache, a byok-export blocks its two keys if their names share one of the 256 locks", async () => {
+    it("with disable_cache, a byok-export hangs and blocks its key if the two keys' names share one of the 256 locks", async () => {
       const path = "transit/byok-export/wrap/key-652";
       for (const { api } of [raft, cured]) {
         await api.write("transit/keys/wrap", { type: "rsa-2048" });
@@ -260,7 +261,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
       );
     });
 
-    it("sys/seal cannot seal all three servers, but stopping them does, and loses nothing", async () => {
+    it("sys/seal cannot seal all three Raft servers, but stopping them does, and loses no write", async () => {
       await file.api.write("sys/seal");
       assert.equal(await file.api.status("GET", "kv/data/small"), 503);
 

@@ -31,7 +31,7 @@ ${top}
 
 /** The chart passes these addresses in the environment. */
 const ADDRESSES = 'api_addr = "http://127.0.0.1:PORT"\ncluster_addr = "https://127.0.0.1:CLUSTER_PORT"\n';
-/** These settings name a node, and get it its vote sooner. */
+/** These settings give a node its id, and make it a voter sooner. */
 const NODE_SETTINGS = `
   node_id = "NODE"
   autopilot_reconcile_interval = "1s"

@@ -59,7 +59,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
   beforeEach(() => Promise.all(all.map((one) => one.findLeader())));
   after(() => Promise.all(all.map((one) => one.stop())));
 
-  it("colliding rotations lose a transit key's version only on Raft, and only on a mount that caches", async () => {
+  it("concurrent rotations lose a transit key's version only on Raft, and only on a mount that caches", async () => {
     const countLost = async (one: Installation, mount: string, config = {}): Promise<number> => {
       await one.api.mount(mount, "transit", config);
       const encrypted = await inTurn(50, async (index) => {
@@ -80,7 +80,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     assert.equal(await countLost(uncached, "uncached"), 0);
   });
 
-  it("colliding rotations of a static role leave a wrong password, and one more rotation corrects it", async () => {
+  it("concurrent rotations of a static role can store a wrong password, only on Raft, and one more rotation corrects it", async () => {
     await assertFailsOnlyOnRaft(async ({ api }, attempt) => {
       const mount = `static-${attempt}`;
       const database = await mountDatabase(api, mount);
@@ -128,7 +128,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     assert.equal(await canConnect(raft), true);
   });
 
-  it("a JWT config that is written during logins does not apply, until it is written a second time", async () => {
+  it("a JWT config that is written during logins may not take effect, only on Raft, until it is written a second time", async () => {
     const key = generateKeyPairSync("ec", { namedCurve: "P-256" }).publicKey.export({
       type: "spki",
       format: "pem",
@@ -153,7 +153,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     });
   });
 
-  it("concurrent AppRole logins fail if their secret ID has a limited number of uses", async () => {
+  it("concurrent AppRole logins can fail, only on Raft, if their secret ID has a limited number of uses", async () => {
     const someLoginFails = async (api: ApiClient, uses: number): Promise<boolean> => {
       await api.write("auth/approle/role/app", { role_id: "app", secret_id_num_uses: uses });
       const id = textAt(await api.write("auth/approle/role/app/secret-id"), "data", "secret_id");
@@ -167,7 +167,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     assert.equal(await countFailures("raft, unlimited uses", 10, () => someLoginFails(raft.api, 0)), 0);
   });
 
-  it("a write right after the enabling of KV v2 fails, unless the client waits for the mount's config", async () => {
+  it("a write right after KV v2 is enabled can fail on Raft, unless the client waits until the mount's config is readable", async () => {
     const writeFails = async (api: ApiClient, mount: string, waits: boolean): Promise<boolean> => {
       await api.write(`sys/mounts/${mount}`, { type: "kv-v2" });
       if (waits) await api.waitUntilReadable(`${mount}/config`);
@@ -186,7 +186,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     );
   });
 
-  it("Raft's log keeps overwritten values on the volume", async () => {
+  it("overwriting one secret many times grows the volume on Raft, whose log keeps the old values, but not on file storage", async () => {
     const measureGrowth = async (name: string, one: Installation): Promise<number> => {
       const megabytes = (): number => one.fileSizes().reduce((sum, bytes) => sum + bytes) / 1e6;
       await one.api.mount("log", "kv-v2");
@@ -202,7 +202,7 @@ describe("concurrent and abandoned requests on file storage and on Raft, with th
     assert.ok((await measureGrowth("raft", raft)) > 20);
   });
 
-  it("200 clients of one secret block other mounts in spite of a quota, until the leader is replaced", async () => {
+  it("200 clients of one secret block other mounts on Raft despite a rate limit quota, until the leader is replaced", async () => {
     const blocksOtherMount = async ({ api }: Installation): Promise<boolean> => {
       await atOnce(200, (index) => {
         // A quota counts for each client address, and each pod has its own.

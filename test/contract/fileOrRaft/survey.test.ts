@@ -1,5 +1,5 @@
-// Compares everything that OpenBao's OpenAPI document lists as readable: on file storage, after the Jobs' copy to Raft, and
-// after their way back. BAO=PATH tests another binary.
+// Compares everything that OpenBao's OpenAPI document lists as readable: on file storage, after the Jobs'
+// copy to Raft, and after their rollback. BAO=PATH tests another binary.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,7 +47,7 @@ function inventoryDifferences(before: Reading, after: Reading): string[] {
   );
 }
 
-describe("everything that the real OpenBao can read, on file storage, on Raft and after the way back", function () {
+describe("a survey of every readable API path of the real OpenBao, on file storage, on Raft and after a rollback,", function () {
   this.timeout(600_000);
   const server = new SurveyedServer();
   /** The server with every engine and auth method, before any of them is filled. */
@@ -104,7 +104,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     return [before, await server.api().status("GET", "pki/crl/delta")];
   }
 
-  it("reads every readable path successfully, unless a table gives a reason not to", () => {
+  it("reads every path successfully, except those that the table NOT_READ excludes with a reason", () => {
     const { operations } = onRaft;
     const answered = new Set([...onRaft.answered, ...rewritten.answered]);
     const unread = operations.filter(
@@ -114,7 +114,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     assert.ok(answered.size > 200, `The document has only ${answered.size} such paths.`);
   });
 
-  it("has written every setting, both on file storage and on Raft", () => {
+  it("changes every setting on file storage, and again on Raft except for the OIDC issuer, so that a lost setting would show", () => {
     const settings = [...onFile.answers].filter(
       ([, { method, template, isWritable, status }]) =>
         method === "GET" && isWritable && status === 200 && !/\{|\/lookup/.test(template),
@@ -133,7 +133,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     );
   });
 
-  it("loses only the issuer of identity tokens in the copy to Raft", () => {
+  it("finds that the copy to Raft loses only the issuer of identity tokens", () => {
     assert.deepEqual(differences(onFile, onRaft), ISSUER_REQUESTS);
     assert.deepEqual(
       [issuers(onFile), issuers(onRaft)],
@@ -144,7 +144,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     );
   });
 
-  it("renames no storage entry but the issuer's", () => {
+  it("finds that the copy to Raft renames no storage entry except that of the OIDC issuer", () => {
     const isVersion24 = textAt(onRaft.answers.get("GET sys/seal-status"), "content", "version")!.startsWith(
       "2.4.",
     );
@@ -162,29 +162,29 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
     ]);
   });
 
-  it("gives the trial's proof nothing to report but the issuer's entries", () => {
+  it("finds that the trial migration's proof reports only the OIDC issuer's entries as unreadable", () => {
     const isIssuer = (key: string): boolean => key.endsWith("/oidc_tokens/config");
     assert.deepEqual(proof.unopened.map(isIssuer), [true, true], proof.unopened.join());
   });
 
-  it("writes no key on Raft that file storage cannot hold", () => {
+  it("finds no storage key on Raft that file storage could not hold", () => {
     assert.ok(keysOnRaft.length > 500, `Raft has only ${keysOnRaft.length} entries.`);
     assert.deepEqual(unfitKeys(keysOnRaft), []);
   });
 
-  it("keeps everything on the way back, where the issuer of the old file storage appears again", () => {
+  it("finds that the rollback keeps everything, and that the OIDC issuer of the old file storage appears again", () => {
     assert.deepEqual(differences(rewritten, back), ISSUER_REQUESTS);
     assert.deepEqual(issuers(back), [ISSUER, ISSUER]);
   });
 
-  // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage takes both for one
-  // key, and the server's cache hides the loss until the next start.
-  it("loses the delta CRL at any restart on file storage, but not on Raft, where a rotation brings it back", () => {
+  // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage treats
+  // both as the same key, and the server's cache hides the loss until the next start.
+  it("finds that a restart loses the delta CRL on file storage but not on Raft, where a CRL rotation brings it back", () => {
     assert.deepEqual(deltaCrl, { file: [200, 204], rotation: [204, 200], raft: [200, 200] });
   });
 
-  describe("the inventory, taken with the documented token", () => {
-    it("has an item for every path that can be written and read, unless a table gives a reason not to", () => {
+  describe("finds that the inventory, taken with the documented token,", () => {
+    it("has an item for every path that can be written and read, except those that the table NOT_IN_INVENTORY excludes", () => {
       const stored = [...onFile.answers.values()].filter(
         ({ method, isWritable, status }) => method === "GET" && isWritable && status === 200,
       );
@@ -200,7 +200,7 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
       );
     });
 
-    it("can read everything that the server returns", () => {
+    it("can read every item, except RabbitMQ's connection, which the server does not return", () => {
       const { notCompared, entries } = onRaft.inventory;
       assert.deepEqual(
         notCompared,
@@ -212,12 +212,12 @@ describe("everything that the real OpenBao can read, on file storage, on Raft an
       );
     });
 
-    it("is the same after the copy to Raft and after the way back", () => {
+    it("is the same after the copy to Raft and after the rollback", () => {
       assert.deepEqual(inventoryDifferences(onFile, onRaft), []);
       assert.deepEqual(inventoryDifferences(rewritten, back), []);
     });
 
-    it("takes no default of an optional setting for an item", () => {
+    it("records no unconfigured optional setting as an item, except a fixed list that stored inventories already contain", () => {
       const defaults = blank.inventory.entries
         .filter(({ kind, mount }) => /item|setting|quota/.test(kind) && !mount.startsWith("team/"))
         .map(({ name }) => name);

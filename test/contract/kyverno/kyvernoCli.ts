@@ -18,7 +18,7 @@ export function policiesOf(file: string): KubeObject[] {
   return objectsIn(readFileSync(resolve(__dirname, file), "utf8"));
 }
 
-/** What one rule has made of one object. */
+/** The result of one rule for one object. */
 export interface RuleResult {
   readonly policy: string;
   /** The object's kind and name. */

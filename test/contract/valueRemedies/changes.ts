@@ -1,4 +1,5 @@
-// For each Helm value that a message or the manual names: a change as it is advised, and what that may affect.
+// Lists, for each Helm value that a message or the manual names, the advised change and the fields that it
+// may affect.
 import { stringify } from "yaml";
 import { mergedChanges } from "../../../components/release/values/mergeValues";
 

@@ -41,7 +41,10 @@ export function render(chart: string, ...layers: readonly (string | object)[]): 
   return renderings.get(key)!;
 }
 
-/** Returns "PATH=VALUE" for each field, and for each line of a text. An item of a list goes by its name. */
+/**
+ * Returns "PATH=VALUE" for each field, and for each line of a text. An item of a list is identified by its
+ * name.
+ */
 function fieldsOf(value: unknown, path: string): string[] {
   if (value === null) return [];
   if (Array.isArray(value))

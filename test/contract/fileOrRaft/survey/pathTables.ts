@@ -1,4 +1,4 @@
-// What the survey has to know about single paths. The patterns match the paths of the OpenAPI document.
+// The survey's special cases for individual paths. The patterns match the paths of the OpenAPI document.
 
 /** Each row gives a reason, and the paths to which it applies. */
 export type Exclusions = Readonly<Record<string, RegExp>>;
@@ -36,8 +36,8 @@ export function unstableFields(template: string): string[] {
 }
 
 /**
- * The values of a parameter, by the path that precedes it. They are a list, or the path that lists them. By default, the
- * preceding path is listed.
+ * The values of a path parameter, by the path that precedes it. A row has either the values, or the path that
+ * lists them. Without a row, the values come from listing the preceding path.
  */
 export const PARAMETERS: readonly (readonly [prefix: RegExp, values: string | readonly string[]])[] = [
   [/^database\/static-creds\/$/, "database/static-roles/"],

@@ -107,7 +107,10 @@ audit "file" "log" {
   }
 }
 
-/** The source must not stay, because the checksum that carry.sh leaves for its Raft store names an absolute path. */
+/**
+ * Moves the folder instead of copying it, because carry.sh's checksum of its Raft store names an absolute
+ * path in the source folder.
+ */
 function replaceFolder(folder: string, source: string): void {
   rmSync(folder, { recursive: true, force: true });
   renameSync(source, folder);
