@@ -29,9 +29,10 @@ import type { Application, Operation } from "../../../rehearsal/standins/argoCd/
 import { hasRealPart } from "../../../rehearsal/standins/crds/installCrds";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 
-/*
- * What the migration relies on in Argo CD, with the same assertions for the real controller and for its stand-in.
- * It needs a live API server: CONTRACT_KUBECONFIG, by default the rehearsal's cluster. No pod has to run.
+/**
+ * Tests the behaviour of Argo CD on which the migration relies, with the same assertions for the real
+ * controller and for its stand-in. It needs a live API server: CONTRACT_KUBECONFIG, by default the
+ * rehearsal's cluster. No pod has to run.
  */
 
 const kubeconfig = process.env["CONTRACT_KUBECONFIG"] ?? kubeconfigPath();
@@ -46,7 +47,7 @@ for (const kind of ["stand-in", "real"] as const) {
     ...(existsSync(kubeconfig) ? [] : ["no rehearsal cluster"]),
     ...(kind === "real" && executablesOnPath("micromamba").length === 0 ? ["micromamba is not on PATH"] : []),
   ];
-  const title = `Argo CD contract: ${kind}${lacks.length === 0 ? "" : ` (SKIPPED: ${lacks.join(", ")})`}`;
+  const title = `the ${kind} Argo CD controller${lacks.length === 0 ? "" : ` (SKIPPED: ${lacks.join(", ")})`}`;
 
   (lacks.length === 0 ? describe : describe.skip)(title, function () {
     this.timeout(300_000);
@@ -140,13 +141,13 @@ for (const kind of ["stand-in", "real"] as const) {
       );
     });
 
-    it("heals a change by hand while automatic sync is on", async () => {
+    it("reverts a manual change while automatic sync is on", async () => {
       await kube.mergePatch(setPath, { spec: { replicas: 0 } });
       await waitFor("self-heal", 120, async () => (await replicas()) === 1);
       await until("to be synced", isSynced);
     });
 
-    it("only reports a change by hand, and a new commit, while automatic sync is off", async () => {
+    it("only reports a manual change and a new commit as OutOfSync while automatic sync is off", async () => {
       await setAutomated({ enabled: false });
       await kube.mergePatch(setPath, { spec: { replicas: 0 } });
       await commit({ annotations: { later: "commit" } });
@@ -158,12 +159,12 @@ for (const kind of ["stand-in", "real"] as const) {
     });
 
     if (kind === "real")
-      it("has a parent that stays Synced and leaves automatic sync off", async () => {
+      it("keeps the parent Application Synced, without turning the child's automatic sync back on", async () => {
         assert.ok(isSynced(await refresh(kube, PARENT_APPLICATION, namespace)));
         assert.equal((await refreshed()).spec.syncPolicy?.automated?.enabled, false);
       });
 
-    it("starts no sync while an operation waits for its retry, but still compares, and keeps the notice", async () => {
+    it("starts no sync while the migration's blocking operation waits for its retry, but still compares, and keeps the migration's notice", async () => {
       await kube.mergePatch(path, blockPatch(await refreshed())!);
       await kube.mergePatch(path, { operation: { sync: { dryRun: null } } });
       await setAutomated({ enabled: null });
@@ -176,12 +177,12 @@ for (const kind of ["stand-in", "real"] as const) {
       await kube.mergePatch(path, unblockPatch(seen)!);
     });
 
-    it("changes nothing in a dry run", async () => {
+    it("changes nothing in a dry-run sync", async () => {
       assert.equal((await sync(RAFT, { dryRun: true })).phase, "Succeeded");
       assert.deepEqual([await replicas(), await kube.find(activePath)], [0, undefined]);
     });
 
-    it("applies the operation's source at its revision to the selected objects, and leaves the spec alone", async () => {
+    it("applies a sync operation's own source and revision to the selected objects only, and leaves the Application's spec alone", async () => {
       const { phase, operation, syncResult } = await sync(RAFT);
       assert.equal(phase, "Succeeded");
       assert.deepEqual(operation.info, [{ name: "test", value: "contract" }]);
@@ -197,12 +198,12 @@ for (const kind of ["stand-in", "real"] as const) {
       assert.equal((await refreshed()).spec.source.helm, undefined);
     });
 
-    it("reports an object that only the operation's source has as one to prune", async () => {
+    it("reports that an object requires pruning if only the sync operation's source rendered it", async () => {
       const { status, requiresPruning } = statusOf(await refreshed(), ACTIVE) ?? {};
       assert.deepEqual([status, requiresPruning], ["OutOfSync", true]);
     });
 
-    it("removes such an object only in a sync that prunes", async () => {
+    it("removes an object that is no longer rendered only in a sync with prune", async () => {
       assert.equal((await sync({})).phase, "Succeeded");
       assert.equal(await replicas(), 1);
       assert.notEqual(await kube.find(activePath), undefined);
@@ -210,14 +211,14 @@ for (const kind of ["stand-in", "real"] as const) {
       await waitFor("the Service to be gone", 60, async () => (await kube.find(activePath)) === undefined);
     });
 
-    it("ends with Error if the chart cannot be rendered, and with Failed if an object is rejected", async () => {
+    it("ends a sync with Error if the chart cannot be rendered, and with Failed if an object is rejected", async () => {
       assert.equal((await sync("openbao: [")).phase, "Error");
       const rejected = await sync({ dataStorage: { size: "7Gi" } });
       assert.equal(rejected.phase, "Failed");
       assert.match(rejected.message ?? "", /Forbidden/);
     });
 
-    it("reports the objects as Synced once Git has the values, and changes none when automatic sync returns", async () => {
+    it("reports the objects as Synced once Git has the values, and leaves the StatefulSet unchanged when automatic sync is back on", async () => {
       await sync(RAFT);
       const { generation } = (await kube.get(setPath)).metadata!;
       await commit(RAFT);

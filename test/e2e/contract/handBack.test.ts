@@ -25,7 +25,7 @@ function applyAsUser(server: object): void {
   execFileSync(toolPath("kubectl"), ["apply", "--server-side", "-f", "-"], { input });
 }
 
-describe("a HelmRelease that was handed back", () => {
+describe("a HelmRelease that step hand-back has returned to its owner", () => {
   let kube: KubeClient;
   const read = () => kube.get<HelmRelease>(PATH);
 
@@ -37,7 +37,7 @@ describe("a HelmRelease that was handed back", () => {
 
   after(() => kube.remove(PATH));
 
-  it("takes a changed value without a conflict, and loses a removed map without leaving null", async () => {
+  it("accepts the user's server-side apply of a changed value without a conflict, and drops a removed map without leaving null", async () => {
     applyAsUser({ standalone: { enabled: true }, ha: { enabled: false } });
     await kube.mergePatch(PATH, {
       metadata: { annotations: ownersNow(await read()) },

@@ -23,10 +23,11 @@ import {
   type RunningHelmController,
 } from "../../../rehearsal/standins/helmController/start";
 
-/*
- * What the migration relies on in Flux's helm-controller, on a live cluster: CONTRACT_KUBECONFIG, by default that of the
- * rehearsal. With CONTRACT_HELM_CONTROLLER=real, the one that runs there is tested instead of the stand-in; the
- * HelmRepository "openbao" then points at CONTRACT_CHART_URL. Pods match no node on purpose: no image is needed.
+/**
+ * Tests the behaviour of Flux's helm-controller on which the migration relies. It needs a live cluster:
+ * CONTRACT_KUBECONFIG, by default the rehearsal's. With CONTRACT_HELM_CONTROLLER=real, the cluster's own
+ * controller is tested instead of the stand-in, and the HelmRepository "openbao" points at
+ * CONTRACT_CHART_URL. The pods deliberately match no node, so no image is needed.
  */
 
 const namespace = "helmtest";
@@ -46,7 +47,7 @@ const base = {
   },
 };
 
-describe("helm-controller contract", function () {
+describe("Flux's helm-controller, or its stand-in,", function () {
   this.timeout(3 * boundMs);
   const config = new KubeConfig();
   let custom: CustomObjectsApi;
@@ -116,7 +117,7 @@ describe("helm-controller contract", function () {
     rmSync(state, { recursive: true, force: true });
   });
 
-  it("installs a new HelmRelease and reports it as Flux does", async () => {
+  it("installs a new HelmRelease, and reports the conditions and the history in its status", async () => {
     const chart = {
       spec: { chart: "openbao", version: "0.29.2", sourceRef: { kind: "HelmRepository", name } },
     };
@@ -132,7 +133,7 @@ describe("helm-controller contract", function () {
     assert.equal((await statefulSet()).spec?.replicas, 1);
   });
 
-  it("starts at once on a change of the values and makes the raft objects of it", async () => {
+  it("upgrades at once when the values change to Raft, and creates three replicas and the PodDisruptionBudget", async () => {
     const started = Date.now();
     await patch({ spec: { values: { server: { ha: raft } } } });
     await until("Ready=Unknown", (release) => condition(release, "Ready")?.status === "Unknown");
@@ -143,11 +144,12 @@ describe("helm-controller contract", function () {
       .makeApiClient(PolicyV1Api)
       .readNamespacedPodDisruptionBudget({ namespace, name });
     assert.equal(budget.spec?.maxUnavailable, 1);
-    // 300 ms on an idle machine; the bound allows for a busy one, and tells a watch from a poll by the interval.
+    // This takes 300 ms on an idle machine. The limit allows for a busy machine, and still distinguishes a
+    // watch from polling at the interval.
     assert.ok(reaction < 3_000, `reaction took ${reaction} ms`);
   });
 
-  it("touches nothing while suspended, and shows by observedGeneration that it has seen the suspension", async () => {
+  it("changes nothing while the HelmRelease is suspended, but updates observedGeneration, and applies the values after it is resumed", async () => {
     const before = await version();
     await patch({ spec: { suspend: true } });
     await until("observed suspension", observed);
@@ -162,7 +164,7 @@ describe("helm-controller contract", function () {
     assert.equal((await statefulSet()).spec?.replicas, 5);
   });
 
-  it("answers requestedAt without a Helm action when nothing changed, and forceAt with one", async () => {
+  it("handles requestedAt without a Helm upgrade if nothing has changed, and forceAt with an upgrade", async () => {
     const before = await version();
     const ask = (value: string, more: Record<string, string> = {}) =>
       patch({ metadata: { annotations: { "reconcile.fluxcd.io/requestedAt": value, ...more } } });
@@ -174,7 +176,7 @@ describe("helm-controller contract", function () {
     assert.deepEqual([(await get()).status?.lastHandledForceAt, await version()], ["two", (before ?? 0) + 1]);
   });
 
-  it("takes values from Secrets below those inline, and finds their change at the next reconcile", async () => {
+  it("reads values from a Secret in valuesFrom, and applies a change of that Secret at the next reconciliation", async () => {
     const secret = (tag: string) => ({ metadata: { name: "tag" }, stringData: { tag } });
     await core.createNamespacedSecret({ namespace, body: secret("1.1.1") });
     const image = async () => (await statefulSet()).spec?.template.spec?.containers[0]?.image;
@@ -188,7 +190,7 @@ describe("helm-controller contract", function () {
     assert.equal(await image(), "quay.io/openbao/openbao:2.2.2");
   });
 
-  it("reports a missing reference and values that the schema refuses, and counts neither as a stored failure", async () => {
+  it("reports a missing valuesFrom reference and values that the schema refuses, without a new revision or a counted upgrade failure", async () => {
     const before = await version();
     await patch({ spec: { valuesFrom: [{ kind: "Secret", name: "missing" }] } });
     await until("ValuesError", (release) => condition(release, "Ready")?.reason === "ValuesError");
@@ -203,7 +205,7 @@ describe("helm-controller contract", function () {
     await ready("UpgradeSucceeded");
   });
 
-  it("rolls a failed upgrade back when retries are given, and then stalls until a change", async () => {
+  it("rolls a failed upgrade back if retries are configured, and then stalls until the HelmRelease changes", async () => {
     const before = (await version()) ?? 0;
     const refused = { server: { podManagementPolicy: "Parallel", ha: { replicas: 5 } } };
     await patch({ spec: { upgrade: { remediation: { retries: 1 } }, values: refused } });
@@ -228,7 +230,7 @@ describe("helm-controller contract", function () {
     assert.equal((await statefulSet()).spec?.replicas, 5);
   });
 
-  it("leaves a failed upgrade as it is when no retries are given", async () => {
+  it("does not roll a failed upgrade back if no retries are configured", async () => {
     const values = { server: { podManagementPolicy: "Parallel" } };
     await patch({ spec: { upgrade: { remediation: { retries: 0 } }, values } });
     const release = await until(
@@ -243,7 +245,7 @@ describe("helm-controller contract", function () {
     await ready("UpgradeSucceeded");
   });
 
-  it("leaves what somebody changed in the cluster, and puts it back only when drift detection is enabled", async () => {
+  it("leaves a manual change in the cluster alone, and reverts it only if drift detection is enabled", async () => {
     const scale = (replicas: number) =>
       apps.patchNamespacedStatefulSetScale({ namespace, name, body: { spec: { replicas } } }, merge);
     const ask = async (value: string) => {
@@ -261,7 +263,7 @@ describe("helm-controller contract", function () {
     assert.equal((await statefulSet()).spec?.replicas, 5);
   });
 
-  it("frees a release that a killed Helm left pending", async () => {
+  it("upgrades a release that a killed Helm left in the status pending-upgrade", async () => {
     // A reconciliation that found the pending revision before the new values would add a revision of its own.
     await patch({ spec: { suspend: true } });
     await until("observed suspension", observed);
@@ -282,13 +284,13 @@ describe("helm-controller contract", function () {
     assert.equal((await statefulSet()).spec?.replicas, 3);
   });
 
-  it("uninstalls the release when its name changes, and installs it by the new one", async () => {
+  it("uninstalls the release if releaseName changes, and installs it under the new name", async () => {
     await patch({ spec: { releaseName: "openbao-new" } });
     assert.equal((await ready("InstallSucceeded")).status?.history?.[0]?.name, "openbao-new");
     await assert.rejects(statefulSet(), { code: 404 });
   });
 
-  it("uninstalls the release before it lets a deleted HelmRelease go", async () => {
+  it("uninstalls the release before a deleted HelmRelease disappears", async () => {
     await custom.deleteNamespacedCustomObject({ ...helmReleaseApi, namespace, name });
     const end = Date.now() + boundMs;
     while (await get().catch(() => undefined)) {

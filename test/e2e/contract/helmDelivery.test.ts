@@ -35,9 +35,10 @@ import { placeOf } from "../../../components/release/edits/edit";
 import { liveServerObjects } from "../../../components/release/edits/liveObject";
 import { fieldChanges } from "../../../components/release/record/fieldDrift";
 
-/*
- * What delivery by Helm relies on in the real Helm, on a live API server: CONTRACT_KUBECONFIG, by default that of the
- * rehearsal. Pods match no node on purpose: no image is needed, and no kubelet.
+/**
+ * Tests the behaviour of the real Helm on which delivery helm relies. It needs a live API server:
+ * CONTRACT_KUBECONFIG, by default the rehearsal's. The pods deliberately match no node, so neither an image
+ * nor a kubelet is needed.
  */
 
 const namespace = "helmdeliverytest";
@@ -49,19 +50,20 @@ const values = {
   injector: { enabled: false },
   ui: { enabled: true },
   server: {
-    // Lies in no namespace, and the rehearsal's source may have it.
+    // This binding is cluster-scoped, and the rehearsal's source may already have one of that name.
     authDelegator: { enabled: false },
-    // Kept by the API server in other words.
+    // The API server stores these quantities in another notation.
     resources: { limits: { cpu: "1000m", memory: "0.5Gi" } },
     nodeSelector: { "openbao-raft-migration/none": "none" },
     tolerations: [{ key: "own", operator: "Exists" }],
-    // Not the mark of the leak scan: it stays in the API server's audit log, and would fail each later rehearsal.
+    // This must not be the leak scan's canary marker, which would stay in the API server's audit log and fail
+    // each later rehearsal.
     extraEnvironmentVars: { OWN: "of-the-user" },
     standalone: { enabled: true, config: 'storage "file" { path = "/openbao/data" }' },
   },
 };
 
-describe("Helm contract", function () {
+describe("delivery helm, with the real Helm,", function () {
   this.timeout(5 * boundMs);
   let kube: KubeClient;
   let ctx: AnyContext;
@@ -98,7 +100,10 @@ describe("Helm contract", function () {
     Object.assign(process.env, saved);
   });
 
-  /** The release first: not all of it lies in the namespace. */
+  /**
+   * Uninstalls the release before it deletes the namespace, because a release can have cluster-scoped
+   * objects.
+   */
   async function removed(): Promise<void> {
     const path = `/api/v1/namespaces/${namespace}`;
     if ((await kube.find(path)) === undefined) return;
@@ -114,7 +119,7 @@ describe("Helm contract", function () {
     });
   }
 
-  it("records the values, the chart and its state as this program reads them", async () => {
+  it("reads the values, the chart and the status from Helm's release record", async () => {
     const release = await readRelease(kube, NAME);
     assert.deepEqual(release.values, values);
     assert.deepEqual(release.chart, { name: "openbao", version: "0.29.2" });
@@ -122,14 +127,14 @@ describe("Helm contract", function () {
     assert.deepEqual(await statuses(), [[1, "deployed", false]]);
   });
 
-  it("renders from the recorded chart and values what it recorded, and writes nothing in trying", async () => {
+  it("renders the recorded manifest again from the recorded chart and values, without creating a revision", async () => {
     const view = await readHelm(kube, configOf(NAME), boundMs);
     assert.deepEqual(view?.changed, []);
     assert.match(view?.version ?? "", /^v3\./);
     assert.deepEqual(await statuses(), [[1, "deployed", false]]);
   });
 
-  it("upgrades to the layer with the recorded chart, as a revision that is known as this program's", async () => {
+  it("upgrades to the Raft values with the recorded chart, keeps the user's values, and marks the revision as its own", async () => {
     await helmDelivery.pause(ctx, await readRelease(kube, NAME));
     await kube.create<KubeObject>(`/api/v1/namespaces/${namespace}/configmaps`, {
       metadata: { name: LAYERS.raft },
@@ -152,11 +157,11 @@ describe("Helm contract", function () {
     assert.equal(await foreignRevisions(kube, NAME, await readRelease(kube, NAME)), undefined);
   });
 
-  it("shows no drift in what Helm applied, whatever the API server adds, and each field that somebody changed (I39)", async () => {
+  it("reports no drift for fields that the API server adds, but reports each manual change (I39)", async () => {
     const { manifest } = helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!);
     const seen = await compareObjects(ctx, await readRelease(kube, NAME), manifest);
     assert.deepEqual(seen.drift, []);
-    // The rehearsal's own way says the same.
+    // The rehearsal's independent drift detection agrees.
     const objects = KubernetesObjectApi.makeApiClient(kube.config);
     assert.deepEqual(await detectDrift(objects, manifest, namespace, [], false), []);
     // helm-controller 1.5 applies annotations that the manifest does not have.
@@ -194,7 +199,7 @@ describe("Helm contract", function () {
       "Service openbao spec.publishNotReadyAddresses gone",
       "StatefulSet openbao spec.template.spec.terminationGracePeriodSeconds different",
     ]);
-    // A field that is left out has no owner.
+    // A field that is absent from the object has no field manager.
     assert.deepEqual(
       drift.flatMap(({ object, by: writer }) =>
         writer?.startsWith("kubectl-edit (Update, ") ? [object] : [],
@@ -203,10 +208,10 @@ describe("Helm contract", function () {
     );
   });
 
-  it("goes on after a Helm that was killed in its upgrade, where Helm alone refuses (F54)", async () => {
+  it("continues after Helm was killed during an upgrade, although a plain helm upgrade refuses (F54)", async () => {
     const args = ["--wait", "--timeout", "60s", "--labels", `${REVISION_LABEL}=${labelFor(3)}`];
     const child = spawn("helm", upgradeArgs(NAME, chart, args), { stdio: ["pipe", "ignore", "ignore"] });
-    // Nobody gives this cluster's Services an address from outside: Helm waits for one until it is killed.
+    // This cluster gives a LoadBalancer Service no external address, so Helm waits until it is killed.
     const waits = { logLevel: "debug", service: { type: "LoadBalancer" } };
     child.stdin.end(JSON.stringify({ ...values, server: { ...values.server, ...waits } }));
     await until("a pending revision", 30, async () => {
@@ -224,19 +229,19 @@ describe("Helm contract", function () {
       [4, "deployed", true],
     ]);
     assert.ok((await configText()).includes("raft"));
-    // Helm reads the record that was written anew.
+    // Helm can read the release record that this program has rewritten.
     const history = await runHelm(["history", "openbao", "--namespace", namespace], undefined, boundMs);
     assert.match(history, /3\s.*failed.*the run that began it was killed/);
   });
 
-  it("is told from an upgrade by hand, to which Helm hands this program's label on (F53)", async () => {
+  it("recognises a manual helm upgrade as foreign, even though Helm copies this program's label to it (F53)", async () => {
     await runHelm([...upgradeArgs(NAME, chart, [])], values, boundMs);
     const newest = (await helmRevisions(kube, plainRelease(NAME))).at(-1)!;
     assert.equal(newest.secret.metadata?.labels?.[REVISION_LABEL], labelFor(4));
     assert.equal(await foreignRevisions(kube, NAME, await readRelease(kube, NAME)), "5 (deployed)");
   });
 
-  it("goes back to the values of before, and gives the release back", async () => {
+  it("restores the original values in a rollback, and ends the pause of the release", async () => {
     await helmDelivery.restoreValues(ctx, await readRelease(kube, NAME));
     await helmDelivery.apply(ctx, () => Promise.resolve(undefined));
     await helmDelivery.resume(ctx, await readRelease(kube, NAME), {});
@@ -244,7 +249,8 @@ describe("Helm contract", function () {
     assert.deepEqual(release.values, values);
     assert.equal(release.suspended, false);
     assert.ok(!(await configText()).includes("raft"));
-    // What was changed by hand is put right. What the killed upgrade had applied may stay: Helm compares with deployed ones.
+    // The manual changes are reverted. What the killed upgrade had applied may stay, because Helm compares
+    // only with deployed revisions.
     const { manifest } = helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!);
     const { drift } = await compareObjects(ctx, await readRelease(kube, NAME), manifest);
     assert.deepEqual(
@@ -253,7 +259,7 @@ describe("Helm contract", function () {
     );
   });
 
-  it("returns to file storage after --reuse-values has made the values for Raft the chart's defaults", async () => {
+  it("returns to file storage even after helm upgrade --reuse-values has made the Raft values the chart's defaults", async () => {
     const manifest = async () =>
       helmRecord(deployedOf(await helmRevisions(kube, plainRelease(NAME)))!).manifest;
     const before = await manifest();
@@ -274,7 +280,7 @@ describe("Helm contract", function () {
     assert.equal(await manifest(), before);
   });
 
-  it("undoes exactly those edits that this program reports beforehand (F102)", async () => {
+  it("reports in advance exactly those manual edits that a helm upgrade then undoes (F102)", async () => {
     const reported = async (): Promise<string[]> =>
       (await helmDelivery.undoneEdits(kube, NAME, await readRelease(kube, NAME))).edits.map(placeOf).sort();
     assert.deepEqual(await reported(), []);
@@ -319,7 +325,7 @@ describe("Helm contract", function () {
           placeOf({ ...change, object }),
         ),
       )
-      // These go with the type of the Service.
+      // These fields change together with the type of the Service.
       .filter((place) => !/nodePort|externalTrafficPolicy/.test(place));
     assert.ok(undone.length >= 7, undone.join("\n"));
     assert.deepEqual(predicted, undone.sort());

@@ -33,10 +33,10 @@ import { partOf } from "../../../rehearsal/tools/toolList";
 import { merged } from "../../../components/release/values/mergeValues";
 import { OWNED_VALUES } from "../../../components/chart/modes";
 
-/*
- * What pausing and resuming rely on in Flux's kustomize-controller, on a live API server: CONTRACT_KUBECONFIG, by
- * default the rehearsal's cluster. This test plays source-controller and helm-controller: it serves the artifacts
- * itself, and says ready of what Flux applied.
+/**
+ * Tests the behaviour of Flux's kustomize-controller on which pausing and resuming rely. It needs a live API
+ * server: CONTRACT_KUBECONFIG, by default the rehearsal's cluster. The test acts as source-controller and
+ * helm-controller: it serves the artifacts itself, and marks the objects that Flux applies as Ready.
  */
 
 const NS = "fluxtest";
@@ -61,7 +61,7 @@ interface Release extends KubeObject {
   status?: { observedGeneration?: number };
 }
 
-(there ? describe : describe.skip)(`kustomize-controller contract${title}`, function () {
+(there ? describe : describe.skip)(`Flux's real kustomize-controller${title}`, function () {
   this.timeout(4 * BOUND * 1000);
   let dir: string;
   let bare: string;
@@ -116,7 +116,7 @@ interface Release extends KubeObject {
   after(async () => {
     ended.abort();
     await playing;
-    // First the controller: while it runs, a Kustomization of the chain makes the next one again.
+    // Stop the controller first. While it runs, each Kustomization in the chain creates the next one again.
     await controllers.stop();
     for (const name of [PARENT, "bootstrap", OWNER]) await removeAtOnce(kube, `${FLUX}/${name}`);
     assert.deepEqual(await kube.list(FLUX), []);
@@ -125,13 +125,18 @@ interface Release extends KubeObject {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  /** As `flux bootstrap` leaves it, with everything of Git moved into the test's namespace. */
+  /**
+   * Returns the parent Kustomization as `flux bootstrap` creates it, with all objects from Git moved into the
+   * test's namespace.
+   */
   function parent(): KubeObject {
     const patch = JSON.stringify([
       { op: "add", path: "/spec/targetNamespace", value: NS },
-      // A health check that a suspended HelmRelease keeps waiting ends only by it, also after the suspension.
+      // A health check that waits for a suspended HelmRelease ends only at this timeout, even after the
+      // Kustomization is suspended.
       { op: "replace", path: "/spec/timeout", value: "15s" },
-      // As if Git stated it: what keeps the parent from un-suspending its child is the annotation alone.
+      // Acts as if Git set `suspend: false`, so that only the annotation keeps the parent from resuming its
+      // child.
       { op: "add", path: "/spec/suspend", value: false },
     ]);
     return {
@@ -149,7 +154,9 @@ interface Release extends KubeObject {
     } as KubeObject;
   }
 
-  /** What source-controller leaves when it has fetched the main branch. */
+  /**
+   * Publishes the artifact and the status that source-controller would after it has fetched the main branch.
+   */
   async function publishArtifact(): Promise<string> {
     const commit = execFileSync("git", ["-C", bare, "rev-parse", "main"], { encoding: "utf8" }).trim();
     const tar = execFileSync("git", ["-C", bare, "archive", "--format=tar.gz", commit]);
@@ -170,7 +177,7 @@ interface Release extends KubeObject {
     return `main@sha1:${commit}`;
   }
 
-  /** helm-controller and source-controller say ready of what is not suspended. */
+  /** Acts as helm-controller and source-controller, and marks each object that is not suspended as Ready. */
   async function play(): Promise<void> {
     while (!ended.signal.aborted) {
       for (const path of [RELEASE, `${SOURCES}/helmrepositories/openbao`]) {
@@ -235,7 +242,7 @@ interface Release extends KubeObject {
     });
   }
 
-  it("applies the HelmRelease through the chain of Kustomizations, marks its owner, and puts the variables in", async () => {
+  it("applies the HelmRelease through the chain of Kustomizations, labels it with its owner, and substitutes the variables", async () => {
     await ready(OWNER);
     const { metadata, spec } = await release();
     assert.equal(metadata?.labels?.["kustomize.toolkit.fluxcd.io/name"], OWNER);
@@ -243,7 +250,7 @@ interface Release extends KubeObject {
     assert.equal(spec.values.server["replicas"], 1);
   });
 
-  it("leaves suspend as we set it, on the Kustomization and the HelmRelease, when a parent that says otherwise runs again (I38)", async () => {
+  it("leaves the paused Kustomization and HelmRelease suspended when their parent, which sets suspend: false, reconciles again (I38)", async () => {
     const before = await recordBefore(context, await writersOf(context), false);
     await context.journal.append({ step: "pause", beat: "act", observed: { before } });
     await pauseAll(context);
@@ -254,7 +261,7 @@ interface Release extends KubeObject {
     assert.equal((await release()).spec.suspend, true);
   });
 
-  it("leaves a HelmRelease alone that says reconcile: disabled, even when somebody resumes the Kustomization (F53)", async () => {
+  it("leaves a HelmRelease with the annotation reconcile: disabled alone, even if somebody resumes its Kustomization (F53)", async () => {
     const live = merged((await release()).spec.values, raft);
     await kube.mergePatch(RELEASE, { spec: { values: raft } });
     const { generation } = (await release()).metadata!;
@@ -266,7 +273,7 @@ interface Release extends KubeObject {
     await kube.mergePatch(`${FLUX}/${OWNER}`, { spec: { suspend: true } });
   });
 
-  it("takes the old commit's values back once the HelmRelease is open: resuming sees it, and pauses all again (F69)", async () => {
+  it("reapplies the old values if it is resumed before the merge, which the program detects and answers by pausing again (F69)", async () => {
     await assert.rejects(resumeAll(context), (error: unknown) => {
       assert.ok(error instanceof Refused && error.hazard === "F69", String(error));
       assert.match(error.message, /Flux stays paused until .*: server\.standalone\.enabled/);
@@ -278,7 +285,7 @@ interface Release extends KubeObject {
     assert.deepEqual(valueDifferences(spec.values, raft, OWNED_VALUES), []);
   });
 
-  it("changes nothing at the merged commit: both run again, with the values as they were, and the policy is taken over", async () => {
+  it("changes no value when it is resumed at the merged commit, and adopts the existing NetworkPolicy", async () => {
     const made = await kube.create<KubeObject>(POLICIES, POLICY, { fieldManager: "pulumi-kubernetes" });
     await squashMerge(bare, "openbao-raft");
     const revision = await publishArtifact();

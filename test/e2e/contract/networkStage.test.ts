@@ -64,7 +64,7 @@ interface Case {
 
 const CASES: Readonly<Record<string, Case>> = {
   correct: {
-    title: "passes a default deny with allow rules that select by component",
+    title: "passes a default-deny policy with allow rules that select the servers by their component label",
     delay: 3,
     replicas: 3,
     policies: [{ podSelector: {}, ...DENY }, egress(SERVERS, dnsIn("kube-system"), API)],
@@ -73,7 +73,7 @@ const CASES: Readonly<Record<string, Case>> = {
     step: /^done: 4 connections, 2 named, 2 api, 4 enforced$/,
   },
   first: {
-    title: "passes a policy for the first server alone, next to one that restricts only the probes",
+    title: "passes a policy for the first server alone, next to a policy that restricts only the probe pods",
     replicas: 3,
     policies: [
       { podSelector: OTHERS, ...DENY },
@@ -94,7 +94,8 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   // kube-router 2.1.0, pkg/controllers/netpol/pod.go: a pod's rules are written after its status has an address.
   address: {
-    title: "refuses an ipBlock with the address of the Service, although it is enforced late, as on k3s",
+    title:
+      "refuses an ipBlock with the API server's Service address, even if policies are enforced with a delay, as on k3s",
     delay: 3,
     replicas: 1,
     policies: [egress(SERVERS, { ...API, to: [{ ipBlock: { cidr: "SERVICE/32" } }] })],
@@ -103,7 +104,7 @@ const CASES: Readonly<Record<string, Case>> = {
     step: /^the server's pods cannot reach the API server: \S+ -> \S+ .*(deadline exceeded|i\/o timeout).*\[I10\]$/,
   },
   ports: {
-    title: "refuses closed Raft ports and DNS, while the API server is open",
+    title: "refuses policies that close the Raft ports and DNS, even though the API server is reachable",
     replicas: 3,
     policies: [{ podSelector: SERVERS, ...DENY }, egress(SERVERS, dnsIn("default"), API)],
     ours: ["Ingress"],
@@ -111,7 +112,8 @@ const CASES: Readonly<Record<string, Case>> = {
     step: /port 8200; .* port 8201.*\[F44\].* DNS name.*\[F49\]$/,
   },
   certain: {
-    title: "names certain causes in the preview, and refuses a server that no node can run",
+    title:
+      "reports in the preview the faults that need no probe, such as closed ports, and refuses a server that no node can run",
     replicas: 3,
     policies: [egress(SERVERS, { ports: [{ port: 443 }] }), { podSelector: FIRST }],
     ours: ["Egress"],
@@ -125,7 +127,8 @@ const CASES: Readonly<Record<string, Case>> = {
     step: /^no node can run the server.*\[I42\]$/,
   },
   alone: {
-    title: "refuses the policy openbao-raft without the user's, and warns of the host network",
+    title:
+      "refuses the policy openbao-raft if the user has no policy of their own, and warns about hostNetwork",
     replicas: 3,
     policies: [],
     ours: ["Egress"],
@@ -134,7 +137,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
 };
 
-describe("the verdicts of stage network", function () {
+describe("stage network, on a real cluster,", function () {
   this.timeout(3 * SECONDS * 1000);
   let kube: KubeClient;
   const saved = { PATH: process.env["PATH"], KUBECONFIG: process.env["KUBECONFIG"] };
@@ -215,7 +218,7 @@ describe("the verdicts of stage network", function () {
       assert.match(`${row?.outcome}: ${row?.judgement.found}`, expected);
     }
     if (one.step === undefined) return;
-    // Two probes show what three would, in less time.
+    // Two probe pods show the same as three, in less time.
     const context = new StepFixture("network-probe").with({
       ...settings,
       replicas: Math.min(one.replicas, 2),

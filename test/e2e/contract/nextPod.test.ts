@@ -1,5 +1,5 @@
-// Breaks, one at a time, what a running server no longer needs but its next pod does, and asks the core to replace the pod.
-// The real API server, scheduler and kubelet answer.
+// Each test breaks one thing that a running server no longer needs but its next pod does, and asks the
+// program to replace the pod. The API server, the scheduler and the kubelet are real.
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
 import { Journal } from "../../../components/cluster/journal";
@@ -38,27 +38,27 @@ const SPEC = {
   containers: [SERVER],
 };
 
-/** Changes of the pod template that the running pod has not got, each with the words of its refusal. */
+/** Changes of the pod template that the running pod does not have yet, each with the expected refusal. */
 const PENDING: Readonly<Record<string, readonly [object, RegExp]>> = {
-  "an image that the node cannot get": [
+  "an image that the node cannot pull": [
     { initContainers: [{ ...INIT, image: "gone:1", imagePullPolicy: "Never" }] },
     /container prepare from the image gone:1 \(ErrImageNeverPull/,
   ],
-  "a sidecar that must not run as root": [
+  "a sidecar that runs as root despite runAsNonRoot": [
     { containers: [SERVER, { name: "side", image, securityContext: { runAsUser: 0 } }] },
     /container side .*non-root/,
   ],
-  "requests that the node has no room for": [
+  "resource requests that no node has room for": [
     { containers: [{ ...SERVER, resources: { requests: { memory: "900Ti" } } }] },
     /no node for openbao-0: .*Insufficient memory/,
   ],
-  "an affinity to a pod that is gone": [
+  "a required affinity to a pod that does not exist": [
     { affinity: { podAffinity: rule({ app: "gone" }) } },
     /pod affinity rules/,
   ],
 };
 
-describe("the proof that a server's next pod can start", function () {
+describe("the proof, before a server's pod is replaced, that its next pod can start", function () {
   this.timeout(3 * SECONDS * 1000);
   let kube: KubeClient;
   let pod: V1Pod & KubeObject;
@@ -115,22 +115,22 @@ describe("the proof that a server's next pod can start", function () {
   after(() => removeIfExists(kube, `/api/v1/namespaces/${namespace}`));
 
   for (const [title, [spec, words]] of Object.entries(PENDING))
-    it(`keeps the pod if its successor has ${title}`, async () => {
+    it(`keeps the running pod if the next pod has ${title}`, async () => {
       await setTemplate(spec);
       await keepsPod("F117", words);
     });
 
-  it("keeps the pod if the ServiceAccount is gone", async () => {
+  it("keeps the running pod if the ServiceAccount is gone", async () => {
     await setTemplate({ serviceAccountName: "gone" });
     await keepsPod("F59", /serviceaccount "gone" not found/);
   });
 
-  it("keeps the pod if an init container's Secret is gone", async () => {
+  it("keeps the running pod if an init container's Secret is gone", async () => {
     await kube.remove(secretsPath(namespace, "login"));
     await keepsPod("F117", /init container prepare needs Secret login/).finally(createSecret);
   });
 
-  it("keeps the pod if the node of its volume is cordoned", async () => {
+  it("keeps the running pod if the node of its volume is cordoned", async () => {
     const cordon = (is: true | null) =>
       kube.mergePatch(`/api/v1/nodes/${pod.spec!.nodeName}`, {
         metadata: { annotations: { [MARK]: is && "true" } },
@@ -140,7 +140,7 @@ describe("the proof that a server's next pod can start", function () {
     await keepsPod("F117", /is cordoned[^]*uncordon/).finally(() => cordon(null));
   });
 
-  it("creates every container of the test pod, and starts none", async () => {
+  it("creates every container of its test pod on the server's node, but starts none", async () => {
     await until("the cordon's taint to be removed", SECONDS, async () =>
       JSON.stringify(await kube.get(`/api/v1/nodes/${pod.spec!.nodeName}`)).includes("/unschedulable")
         ? { seen: "the taint" }
@@ -166,13 +166,13 @@ describe("the proof that a server's next pod can start", function () {
     assert.equal(tested?.spec?.nodeName, pod.spec!.nodeName);
   });
 
-  it("proves a pod that asks for a little more than the running one", async () => {
+  it("succeeds if the next pod requests slightly more resources than the running one", async () => {
     await setTemplate({ containers: [{ ...SERVER, resources: { requests: { cpu: "1m", memory: "1Mi" } } }] });
     await proveSuccessors(context(), ["openbao-0"]);
     assert.doesNotMatch(fixture.said.join("\n"), /not proven/);
   });
 
-  it("replaces the pod once nothing is missing", async () => {
+  it("lets the pod be replaced if nothing is missing", async () => {
     const old = pod.metadata!.uid!;
     await replacePod(context(), "openbao-0", old);
     await untilServing();

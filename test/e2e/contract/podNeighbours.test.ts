@@ -66,7 +66,7 @@ function idlePod(name: string, labels: object, spec: object): V1Pod & KubeObject
 const required = (term: object | undefined) =>
   term && { requiredDuringSchedulingIgnoredDuringExecution: [term] };
 
-describe("spread constraints and anti-affinity, compared with the real scheduler", function () {
+describe("the program's evaluation of topology spread constraints and pod anti-affinity", function () {
   this.timeout(300_000);
   let kube: KubeClient;
   let nodes: string[] = [];
@@ -109,7 +109,10 @@ describe("spread constraints and anti-affinity, compared with the real scheduler
     await removeIfExists(kube, `/api/v1/namespaces/${namespace}`);
   });
 
-  /** An affinity to a pod picks the node. A node affinity would change which nodes the constraints count. */
+  /**
+   * Selects the node with a pod affinity, because a node affinity would change which nodes the constraints
+   * count.
+   */
   async function isScheduled(pod: V1Pod, node: string): Promise<boolean> {
     const podAffinity = required({ topologyKey: HOST, labelSelector: { matchLabels: { anchor: node } } });
     const name = `${pod.metadata!.name}-${node}`;
@@ -125,7 +128,7 @@ describe("spread constraints and anti-affinity, compared with the real scheduler
     return answered?.spec?.nodeName !== undefined;
   }
 
-  it("allows the same nodes for each pod", async () => {
+  it("allows the same nodes as the real scheduler, for each of many generated pods", async () => {
     const around = await readSurroundings(kube, namespace);
     const counts = new Set<number>();
     for (const [n, one] of fc.sample(candidates, { seed: 1, numRuns: CASES, unbiased: true }).entries()) {

@@ -1,4 +1,5 @@
-// OpenBao's verdict on what the real Helm has rendered, in a real Job. The StatefulSet has no pod, which saves time.
+// Lets OpenBao judge, in a real Job, a config that the real Helm has rendered. The StatefulSet has no pod,
+// which saves time.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -37,7 +38,7 @@ function apply(config: string): void {
   });
 }
 
-describe("a rendered config that no trial has seen", function () {
+describe("a server config that Helm has rendered and that no trial migration has tested", function () {
   this.timeout(240_000);
   let ctx: AnyContext;
 
@@ -60,7 +61,7 @@ describe("a rendered config that no trial has seen", function () {
     });
   });
 
-  it("is accepted if its value was derived from an earlier rendering", async () => {
+  it("is accepted if its Helm value was derived from an earlier rendering, without the line that old charts add", async () => {
     apply(configValue(RENDERED));
     await refuseUntriedConfig(ctx);
   });
