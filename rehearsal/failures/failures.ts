@@ -17,7 +17,8 @@ import { shareKeys } from "../options/seal";
 import { baoSession } from "../source/baoSession";
 import { KEYS_PATH } from "../source/initialise";
 import { isReady, PODS } from "../source/sourceServer";
-import { readSourceRootToken, shellInPod } from "../source/tokens";
+import { readSourceRootToken } from "../source/tokens";
+import { shellInPod } from "../source/podShell";
 import {
   HEALTH,
   POD_SECONDS,

@@ -27,7 +27,8 @@ import { sealSecrets } from "./sourceSecrets";
 import { type ApplyChart, helmApplier, waitForPodReady, waitForServerAnswer } from "./sourceServer";
 import { connectToServer } from "../cluster/servers";
 import { tlsSecret } from "./sourceTls";
-import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken, shellInPod } from "./tokens";
+import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken } from "./tokens";
+import { shellInPod } from "./podShell";
 import { upgradeSource } from "./upgradeSource";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 

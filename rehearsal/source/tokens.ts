@@ -1,20 +1,16 @@
-import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import type { KubeClient } from "../../components/cluster/kubeClient";
 import type { KubeObject } from "../../components/cluster/kubeObject";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { clientAccount, LOAD_NAMESPACE, LOAD_TOKEN_SECRET } from "../objects/clientObjects";
 import { SAMPLE_ROLE, sampleRole } from "../standins/externalSecrets/objects";
-import { toolPath } from "../tools/tools";
 import type { BaoSession } from "./baoSession";
 import { IDENTITY_ROLE } from "./identityTokens";
-import { firstPod, type SourceNames } from "../objects/names";
-import { collectionOf, OWN_LABELS, SOURCE_NAMESPACE } from "../objects/namespaces";
+import { collectionOf, OWN_LABELS } from "../objects/namespaces";
+import { runScript, type Shell } from "./podShell";
 import { secret } from "./sourceSecrets";
 
-const COMMAND_SECONDS = 120;
 const PERIOD = "72h";
 export const ROOT_TOKEN_SECRET = "openbao-root-token";
 /** A policy of the client load's token. It exists only on a server whose client deletes items. */
@@ -43,31 +39,14 @@ sed -n 's/^#  *bao /bao /p' docs/openbao-policy.hcl > commands
 sh -e commands
 `;
 
-/** A command that starts a shell whose `bao` reaches the server. */
-export type Shell = readonly [program: string, ...args: string[]];
-
-/**
- * Returns a command that starts a shell in the source server's pod. The pod's `bao` is used because this
- * machine may have none when the rehearsal runs on the user's own cluster.
- */
-export function shellInPod(kube: KubeClient, names: SourceNames, pod: string = firstPod(names)): Shell {
-  const where = ["--context", kube.config.getCurrentContext(), "--namespace", SOURCE_NAMESPACE];
-  return [toolPath("kubectl"), ...where, "exec", "--stdin", pod, "--container", "openbao", "--", "sh"];
-}
-
 /**
  * Creates a token with the commands that docs/openbao-policy.hcl gives to users, and returns it.
  * @throws Error if the commands fail or print no token
  */
-export async function documentedToken([program, ...args]: Shell, rootToken: string): Promise<string> {
+export async function documentedToken(shell: Shell, rootToken: string): Promise<string> {
   const policy = readFileSync(join(PROJECT_ROOT, "docs", "openbao-policy.hcl"), "utf8");
-  const run = promisify(execFile)(program, [...args, "-ec", AS_DOCUMENTED], {
-    timeout: COMMAND_SECONDS * 1000,
-  });
-  // Ignore write errors on standard input. They occur if the shell has already exited, and its exit code
-  // reports the cause.
-  run.child.stdin?.on("error", () => undefined).end(`${rootToken}\n${policy}`);
-  const token = /^s\.\S+$/m.exec((await run).stdout)?.[0];
+  const printed = await runScript(shell, AS_DOCUMENTED, [], `${rootToken}\n${policy}`);
+  const token = /^s\.\S+$/m.exec(printed)?.[0];
   if (token !== undefined) return token;
   throw new Error(
     "the commands at the top of docs/openbao-policy.hcl printed no token; expected one on a line of its own",

@@ -12,7 +12,7 @@ import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leakWatch";
 import { changedNothing } from "../../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { installSource, removeSource } from "../../../rehearsal/source/install";
-import { shellInPod } from "../../../rehearsal/source/tokens";
+import { shellInPod } from "../../../rehearsal/source/podShell";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import {
   startHelmController,
