@@ -10,13 +10,14 @@ import type { RehearsalOptions } from "../options/options";
 import type { Claim } from "./claim";
 import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { dataClaim, type SourceNames } from "../objects/names";
+import { USER_NAMES } from "../source/userFiles";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 
 /**
- * Names at the root of the volume that belong to Raft, to this program or to the file system, and not to the
- * file storage.
+ * Names at the root of the volume that belong to Raft, to this program, to the file system or to the user, and not
+ * to the file storage.
  */
-const NOT_FILE_STORAGE = ["raft", "vault.db", ".openbao-raft-migration", "lost+found"];
+const NOT_FILE_STORAGE = ["raft", "vault.db", ".openbao-raft-migration", "lost+found", ...USER_NAMES];
 /**
  * Entries that `bao operator migrate` does not copy and that the program omits from its lists of file
  * checksums (manifests). Both programs also skip files whose names do not start with "_".

@@ -61,6 +61,11 @@ function* pieces(entries: readonly TarEntry[]): Generator<Buffer> {
   yield Buffer.alloc(BLOCK * 2);
 }
 
+/** Returns a small tar archive in memory. */
+export function tarBytes(entries: readonly TarEntry[]): Buffer {
+  return Buffer.concat([...pieces(entries)]);
+}
+
 /** Writes a tar archive. @returns its SHA-256 in hex */
 export function writeTar(file: string, entries: readonly TarEntry[]): string {
   const hash = createHash("sha256");

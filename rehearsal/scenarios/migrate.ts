@@ -22,6 +22,7 @@ import { leakClaim } from "../claims/leaks/leakClaim";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { rehearseFailures } from "./serverFailures";
 import { checkCiphertexts } from "./ciphertexts";
+import { checkApiAuditDevice, checkUserFiles } from "./untidySource";
 import type { Rehearsal } from "./setUp";
 import { KeepingRollback } from "./rollback";
 import { rolledBackReport } from "./rolledBack";
@@ -41,13 +42,19 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
   const sourceId = isRestored ? await saveSourceSnapshot(kube, runDir, options) : undefined;
   const { stages, noChange, load, failed, rollbackHooks, undoClaims } = await migrateUnderLoad(run);
   if (failed !== undefined) return await reportFailure(run, failed, load);
-  if (options.endsRolledBack === true)
-    return await rolledBackReport(run, { stages, noChange, load, claims: rollbackHooks?.claims ?? [] });
+  if (options.endsRolledBack === true) {
+    const claims = [...(rollbackHooks?.claims ?? []), ...undoClaims];
+    return await rolledBackReport(run, { stages, noChange, load, claims });
+  }
 
   const outcome = await observeOutcome(kube, loadLogs(runDir), run.content, options, sourceId);
   const decrypted = await checkCiphertexts(run, "after the migration");
   await rollbackHooks?.end();
   const landed = await claimsAfterMove(run, load, outcome.journal);
+  const untidy = [
+    ...(await checkUserFiles(run, options.cleanup ? "after the cleanup" : "after the migration")),
+    ...(await checkApiAuditDevice(run)),
+  ];
   // The failures come before stage harden, after which the old key shares unseal no server.
   const failures = await rehearseFailures(run);
 
@@ -68,6 +75,7 @@ export async function rehearseMigrate(run: Rehearsal): Promise<RunReport> {
     ...undoClaims,
     ...(expectsNoFailedRequests(options) ? [unnoticedClaim(load, stages)] : []),
     ...landed,
+    ...untidy,
     ...failures.claims,
     ...hardened.claims,
     errorsClaim(stack.errors),
@@ -106,8 +114,9 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
   try {
     if (options.lost) await loseStore(kube, options);
     await rollbackHooks?.prepare();
-    // After a rollback to one node, the migration is still under way, and automatic sync stays off.
     const rolledBack = async () => {
+      undoClaims.push(...(await checkUserFiles(run, "after the rollback")));
+      // After a rollback to one node, the migration is still under way, and automatic sync stays off.
       if (review instanceof ArgoCdReview && options.rollbackMode !== "one-node") await review.rolledBack();
     };
     if (options.failedCutover) {

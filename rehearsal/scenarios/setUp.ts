@@ -23,6 +23,8 @@ import { acceptAlerts } from "../standins/prometheusOperator/alerts";
 import type { SourceContent } from "../source/content";
 import type { AfterMigration } from "../claims/claimsAfterMove";
 import { writeKeyFile } from "../keyHolders/keyFile";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
+import { firstDataVolume, readUserFiles, type UserFiles } from "../source/userFiles";
 import { distantKubeconfig } from "../cluster/slowLink";
 
 /** The cluster, options and tools of a rehearsal, before the source server is installed. */
@@ -56,6 +58,8 @@ export interface Rehearsal extends Prepared, AfterMigration {
   readonly content: SourceContent;
   readonly image: string;
   readonly outside: KeysOutside;
+  /** The user's files on the data volume before the migration. Only an untidy source has them. */
+  readonly userFiles: UserFiles | undefined;
   /** The simulated key holders, if the source server's key shares are not stored in a Secret. */
   readonly keyHolders: KeyHolders | undefined;
   /** The simulated key holders who receive new key shares in stage harden. */
@@ -72,9 +76,12 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
   const { keys, seed, namespaces, seal, token, names } = options;
   const content = { keys, seed, namespaces };
   const throwAway = options.context === undefined;
+  // The other migration methods do not read the files of a file storage, so they cannot mistake the user's for them.
+  const untidy = REHEARSED_METHODS[options.method].fromFileStorage;
   const outside = await installSource({
     ...content,
     overLimit: variant.storage !== "raft",
+    untidy,
     log,
     kube,
     apply,
@@ -84,6 +91,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
     ...(parts.madeBy !== undefined && { madeBy: parts.madeBy.version }),
     ...(flux !== undefined && { place: flux.place }),
   });
+  const userFiles = untidy ? await readUserFiles(await firstDataVolume(kube, names)) : undefined;
   const keyHolders = createKeyHolders(outside, seal, log);
   const pgpHolders = await createPgpHolders(options.harden, log);
   await flux?.settled();
@@ -122,5 +130,5 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
     ...(like && { like: { stack: like.stack, notRehearsed: like.derived.notRehearsed } }),
   };
   const actors = { keyHolders, pgpHolders, review, merger, argoCd };
-  return { ...prepared, ...actors, checkout, stack, facts, content, image, outside };
+  return { ...prepared, ...actors, checkout, stack, facts, content, image, outside, userFiles };
 }

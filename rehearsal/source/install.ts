@@ -29,6 +29,8 @@ import { connectToServer } from "../cluster/servers";
 import { tlsSecret } from "./sourceTls";
 import { documentedToken, keepRootToken, makeLoadNamespace, makeLoadToken } from "./tokens";
 import { shellInPod } from "./podShell";
+import { enableApiAuditDevice } from "./apiAuditDevice";
+import { firstDataVolume, writeUserFiles } from "./userFiles";
 import { upgradeSource } from "./upgradeSource";
 import { usesDelivery } from "../../components/config/deliveryConfig";
 
@@ -59,6 +61,11 @@ export interface SourceOptions extends SourceVariant, Partial<SourceContent> {
    * names that end in ".temp", and the issuer of identity tokens. @default false
    */
   readonly forReleased?: boolean;
+  /**
+   * Whether to add the user's own files to the data volume, and an audit device that is enabled through the API.
+   * Release 1.4.0 refuses such a volume. @default false
+   */
+  readonly untidy?: boolean;
   /** Additional Kubernetes objects that the user's Helm values refer to, such as Secrets. @default none */
   readonly objects?: readonly KubeObject[];
   /**
@@ -103,6 +110,7 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
     `seed ${seed}, ${keys} keys, ${namespaces} namespaces`,
     ...(overLimit ? ["one over Raft's limit"] : []),
     ...(options.forReleased === true ? ["for a released version"] : []),
+    ...(options.untidy === true ? ["untidy"] : []),
     ...describeVariant(options),
     ...(madeBy === undefined ? [] : [`made by ${madeBy}`]),
   ].join(", ");
@@ -148,6 +156,8 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
       `initialised and unsealed; ${areKeysOutside ? `${seal.kind === "file" ? "a file on this machine has" : "the key holders have"} the key shares` : `its keys are in Secret ${KEY_SECRET.name}`}`,
     );
     const root = baoSession(bao, given.rootToken);
+    // The store is copied while it is small, so that a rehearsal with many secrets needs no larger volume.
+    if (options.untidy === true) await writeUserFiles(await firstDataVolume(kube, names));
     await loadContent(root, all, log);
     if (options.forReleased !== true) {
       await loadJwtAuth(root, issuer);
@@ -155,6 +165,7 @@ export async function installSource(options: SourceOptions): Promise<KeysOutside
       await loadIdentityTokens(root, all);
     }
     if (overLimit) await writeOverLimit(root, seed);
+    if (options.untidy === true) await enableApiAuditDevice(kube, names, root);
     await makeLoadToken(kube, root, tls?.stringData["ca.crt"]);
     await keepRootToken(kube, given.rootToken);
     token =

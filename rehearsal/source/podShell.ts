@@ -1,10 +1,13 @@
 // Runs shell scripts in a server's pod. This works on any cluster, because it does not need the node's file system.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
+import type { V1Pod } from "@kubernetes/client-node";
 import type { KubeClient } from "../../components/cluster/kubeClient";
+import type { KubeObject } from "../../components/cluster/kubeObject";
 import { firstPod, type SourceNames } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { toolPath } from "../tools/tools";
+import { PODS } from "./sourceServer";
 
 const COMMAND_SECONDS = 120;
 const CONTAINER = "openbao";
@@ -39,4 +42,16 @@ export async function runScript(
   // reports the cause.
   run.child.stdin?.on("error", () => undefined).end(input);
   return (await run).stdout;
+}
+
+/** Returns the folders at which the first server has mounted the chart's volumes, or undefined for a missing volume. */
+export async function mountedFolders(
+  kube: KubeClient,
+  names: SourceNames,
+): Promise<Record<"data" | "audit", string | undefined>> {
+  const { spec } = await kube.get<V1Pod & KubeObject>(`${PODS}/${firstPod(names)}`);
+  const mounts = spec?.containers.find(({ name }) => name === CONTAINER)?.volumeMounts ?? [];
+  const folderOf = (volume: string): string | undefined =>
+    mounts.find(({ name }) => name === volume)?.mountPath;
+  return { data: folderOf("data"), audit: folderOf("audit") };
 }

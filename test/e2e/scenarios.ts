@@ -49,6 +49,8 @@ const LEDGER =
   "the client's secrets, policies and entities are as it wrote them, and those that it deleted stay deleted";
 const CIPHERTEXTS = "every ciphertext of the client has survived each change of leader";
 const IDENTITY = "the client's identity token has stayed valid, and new tokens name the configured issuer";
+const USER_FILES = "the user's files on the data volume are in place and unchanged";
+const API_AUDIT = "the leader writes to the audit device that was enabled through the API";
 const KEPT_WRITES = "the rollback (keep-writes) kept every acknowledged write";
 const TOO_LONG_NAME =
   "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only";
@@ -81,6 +83,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "OpenBao was available through the Ingress until the server stopped",
       "the old file storage still equals what was copied to Raft, file by file (hashed by the rehearsal itself)",
       "the old file storage is fenced",
+      `after the migration, ${USER_FILES}`,
+      API_AUDIT,
       "a second pulumi up changes nothing",
       "in Git, no file that the other cluster reads has changed",
       "the release has no field manager or annotation of the migration, and all its pods count as updated",
@@ -125,6 +129,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "after the rollback, a mount, a policy and a namespace that were made on Raft are there, and a secret that was deleted is not",
       `after the rollback, ${CIPHERTEXTS}`,
       `after the rollback, ${IDENTITY}`,
+      `after the rollback, ${USER_FILES}`,
       "after the rollback, the client is served again",
       "the generated content is all there (checked by the rehearsal itself)",
       READS,
@@ -148,6 +153,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       "the migration's own check found no drift (step zero-drift)",
       "the migration's own check of a sealed follower was right",
       "cleanup removed the file storage that it was asked to, and left Raft's own files",
+      `after the rollback, ${USER_FILES}`,
+      `after the cleanup, ${USER_FILES}`,
       "when a follower restarted and stayed sealed, no request failed",
       "when a follower's node was drained, no request failed",
       "when the leader was killed, no request failed later than 10 s after the kill",
@@ -200,6 +207,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       SAME_SEAL,
       "--undo-on-failure returned a failed cutover to file storage, with every acknowledged write",
       `after the migration, ${IDENTITY}`,
+      `after the rollback, ${USER_FILES}`,
       "the rollback needed no commit",
       `after the rollback, ${SYNCED}`,
       "the whole migration took one commit",
@@ -257,6 +265,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     claims: [
       SAME_SEAL,
       "the rollback lost nothing that the file storage had",
+      `after the rollback, ${USER_FILES}`,
       `after the migration, ${IDENTITY}`,
     ],
   },

@@ -30,6 +30,15 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     assert.equal(holds, true, seen);
   });
 
+  it("does not include the user's files, even if they are named like storage entries", () => {
+    for (const path of ["old-logs/_rotated.log", "before-upgrade/core/_keyring"]) {
+      mkdirSync(dirname(join(folder, path)), { recursive: true });
+      writeFileSync(join(folder, path), path);
+    }
+    const { holds, seen } = sameManifestClaim(folder, carried());
+    assert.equal(holds, true, seen);
+  });
+
   it("is told from one that was written to, lost a file or got one (F38, F43)", () => {
     const before = carried();
     appendFileSync(join(folder, "logical/a/_b"), "!");
