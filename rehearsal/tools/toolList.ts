@@ -205,6 +205,17 @@ const sopsPart: ToolPart = {
   optional: true,
 };
 
+/** An external secrets plugin for OpenBao. Only the scenario `plugin` of the tests needs it. */
+const notesPluginPart: ToolPart = {
+  name: "notes-plugin",
+  version: "1.0.0",
+  binaries: ["notes-plugin"],
+  source: go(SHARED, ["./notesplugin"], ""),
+  fit: anyVersion,
+  onlyIn: [],
+  optional: true,
+};
+
 /** Argo CD and its cache. The package argocd-cli contains the controllers, too. */
 const argoCdParts: readonly ToolPart[] = [
   condaOnly("argocd-cli", "3.4.3", "argocd"),
@@ -266,6 +277,7 @@ export const toolList: readonly ToolPart[] = [
   ...argoCdParts,
   ...platformParts,
   sopsPart,
+  notesPluginPart,
   gpgPart,
   {
     name: "provider-command",

@@ -9,6 +9,7 @@ import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
 import { faultCampaign } from "./journeys/faultCampaign";
 import { likeProduction } from "./journeys/likeProduction";
 import { manual } from "./journeys/manual";
+import { copiedPlugin } from "./journeys/plugin";
 import { stagingThenProduction } from "./journeys/stagingThenProduction";
 import { typicalInstallation } from "./journeys/typical";
 import { upgrade } from "./journeys/upgrade";
@@ -197,6 +198,14 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "two installations that read one base through two overlays of one repository",
     until: "land",
     tests: stagingThenProduction,
+  },
+  {
+    name: "plugin",
+    from: "--all",
+    setUp: "a secrets plugin that was copied into the running pod, with Helm",
+    until: "verify",
+    tests: copiedPlugin,
+    downloads: true,
   },
   {
     name: "argocd-undo",
