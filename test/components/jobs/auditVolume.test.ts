@@ -5,18 +5,21 @@ import { JobScript } from "../../support/jobScript";
 import { breakAuditPath } from "../../faults/inject/volumes";
 import { needs } from "../../support/needs";
 
-/** Modes stop nobody who is root: the script runs as another user then. */
+/** File modes do not restrict root, so the script runs as another user if the tests run as root. */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65534 } : {};
 const LOG = "audit.log";
 
 const df = (freeKiB: number) => `echo Filesystem; echo "disk 9 9 ${freeKiB} 99% /audit"`;
 
-needs("Linux").describe("the Job on an audit volume", () => {
+needs("Linux").describe("the Job that checks an audit volume", () => {
   let script: JobScript;
   const run = (tools?: Parameters<JobScript["run"]>[2]) => script.run("exit 1", {}, tools);
   const listed = () => readdirSync(script.data, { recursive: true, encoding: "utf8" }).sort();
   const at = (path: string) => join(script.data, path);
-  /** As the server's user, to whom the volume belongs, but for what a test takes away. */
+  /**
+   * Runs the script as the server's user, who owns the volume. `take` first removes the permissions under
+   * test.
+   */
   const asServer = (take: () => void) => {
     if (NOBODY.uid !== undefined)
       for (const path of [script.dir, script.data, ...listed().map((one) => at(one))])
@@ -41,7 +44,7 @@ needs("Linux").describe("the Job on an audit volume", () => {
     assert.equal(listed().includes(LOG), false);
   });
 
-  it("finds a full one, and takes none of its last bytes (F35)", () => {
+  it("fails on a full volume without writing a test file to it (F35)", () => {
     assert.equal(run({ fakes: { df: df(1024) } }).code, 0);
     const dd = `echo tried > "$DATA/tried"; exit 1`;
     const { code, result, output } = run({ fakes: { df: df(1023), dd } });
@@ -49,7 +52,7 @@ needs("Linux").describe("the Job on an audit volume", () => {
     assert.equal(listed().includes("tried"), false);
   });
 
-  it("finds a data volume on which Raft's files can not grow once more, with or without an audit volume (F34)", () => {
+  it("fails if the data volume has too little space for Raft's files to grow, with or without an audit volume (F34)", () => {
     for (const files of [{ logs: "" }, {} as Record<string, string>]) {
       script = new JobScript("auditVolume.sh", files, { DATA: "/data" });
       const room = (kiB: number) =>
@@ -61,43 +64,43 @@ needs("Linux").describe("the Job on an audit volume", () => {
     }
   });
 
-  it("finds one whose room a quota refuses, and takes its half probe away (F35)", () => {
+  it("fails if a quota refuses the test write, and removes the partial file (F35)", () => {
     const before = listed();
     const dd = `echo half > "$DATA/.openbao-raft-migration-probe"; exit 1`;
     assert.equal(run({ fakes: { dd } }).code, 24);
     assert.deepEqual(listed(), before);
   });
 
-  it("takes its probe away when it is ended in the middle (F16)", () => {
+  it("removes its test file if it is terminated during the write (F16)", () => {
     const before = listed();
     const { code, result } = run({ fakes: { dd: "kill -TERM $PPID" } });
     assert.deepEqual([code, result], [1, {}]);
     assert.deepEqual(listed(), before);
   });
 
-  it("finds one on which the server's user can make no file (F36)", () => {
+  it("fails if the server's user cannot create a file on the volume (F36)", () => {
     const { code, result } = asServer(() => chmodSync(script.data, 0o555));
     chmodSync(script.data, 0o755);
     assert.deepEqual([code, result], [25, { problem: "no-file-can-be-made" }]);
   });
 
-  it("finds a folder in the log's place, as the fault campaign puts it there (F36)", () => {
+  it("fails if there is a folder at the path of the audit log (F36)", () => {
     breakAuditPath(script.data);
     const { code, result } = run();
     assert.deepEqual([code, result], [26, { problem: "folder-in-place-of-log" }]);
   });
 
-  it("finds a log that cannot be opened for appending (F36)", () => {
+  it("fails if the audit log cannot be opened for appending (F36)", () => {
     const { code, result } = asServer(() => chmodSync(at(LOG), 0o400));
     assert.deepEqual([code, result], [26, { problem: "log-not-writable" }]);
   });
 
-  it("finds a log of another user, whose mode the server may not set (F36)", () => {
+  it("fails if the audit log belongs to another user, so that the server cannot set its mode (F36)", () => {
     const { code, result } = run({ fakes: { chmod: "exit 1" } });
     assert.deepEqual([code, result], [26, { problem: "log-of-another-user" }]);
   });
 
-  it("makes the folders of a log, which OpenBao makes so that nobody can enter them (I52)", () => {
+  it("creates the audit log's folders with mode 700, because OpenBao would create folders that nobody can enter (I52)", () => {
     script = new JobScript("auditVolume.sh", { logs: "logs/today/audit.log\n" });
     for (const made of [() => undefined, () => chmodSync(at("logs/today"), 0o600)]) {
       const { code, output } = asServer(made);
@@ -107,7 +110,7 @@ needs("Linux").describe("the Job on an audit volume", () => {
     }
   });
 
-  it("finds a folder in which the log cannot be made (F36)", () => {
+  it("fails if the audit log's folder is not writable (F36)", () => {
     script = new JobScript("auditVolume.sh", { logs: "logs/audit.log\n" });
     mkdirSync(at("logs"));
     assert.equal(asServer(() => undefined).code, 0);
@@ -118,7 +121,7 @@ needs("Linux").describe("the Job on an audit volume", () => {
     );
   });
 
-  it("opens no other file than a server's log (F36)", () => {
+  it("ignores a rotated log that is not writable (F36)", () => {
     script.put("audit.log.1", "rotated, and of nobody's concern");
     assert.equal(asServer(() => chmodSync(at("audit.log.1"), 0o400)).code, 0);
   });

@@ -94,14 +94,14 @@ needs("Linux").describe("the backup file, with only the programs of the UBI imag
     assertRestored(volume);
   });
 
-  it("is restored by the manual's command, but not over a store", () => {
+  it("is restored by the manual's command, which refuses to overwrite an existing store", () => {
     const volume = tempFolder("volume");
     restore(top, volume);
     assertRestored(volume);
     assert.throws(() => restore(top, volume), { status: 1 });
   });
 
-  it("is restored by that command if tar has written it, but not if it is cut off", () => {
+  it("is restored by the manual's command if tar wrote it, but not if it is truncated", () => {
     const volume = tempFolder("volume");
     shell(keep, "tar -czf openbao-backup.tar.gz backup.manifest backup");
     restore(keep, volume);
@@ -110,7 +110,7 @@ needs("Linux").describe("the backup file, with only the programs of the UBI imag
     assert.throws(() => restore(keep, tempFolder("volume")), { status: 1 });
   });
 
-  it("is no exception: every other script asks only for those programs, or for what bashTools.sh replaces", () => {
+  it("needs, like every other Job script, no program beyond those and the ones that bashTools.sh replaces", () => {
     const available = [...UBI_PROGRAMS, ...UBI_APPLETS, "find", "xargs", "cmp", ""];
     const scripts = fs
       .readdirSync(join(PROJECT_ROOT, "components/jobs"))

@@ -22,7 +22,7 @@ const SCRIPTS: readonly [script: Name, code: number, files?: Record<string, stri
   ["auditVolume.sh", 29, { logs: "audit.log\n" }],
 ];
 
-/** A volume on which this script has something to do. */
+/** Returns the script with a volume on which it has work to do. */
 function volumeFor(name: Name, files?: Record<string, string>): JobScript {
   const script = new JobScript(name, files, {
     MIGRATION: "this-migration",
@@ -36,15 +36,15 @@ function volumeFor(name: Name, files?: Record<string, string>): JobScript {
   return script;
 }
 
-needs("Linux").describe("tools that the server's image need not have (hazard I18)", () => {
+needs("Linux").describe("tools that the server's image may lack (hazard I18)", () => {
   for (const [name, code, files] of SCRIPTS) {
-    it(`${name} does its work with those that it asks for, and no others`, () => {
+    it(`${name} succeeds with only the tools that it declares as required`, () => {
       const script = volumeFor(name, files);
       const run = script.succeeds(COPYING_BAO, {}, { only: toolsOf(name) });
       assert.doesNotMatch(run.output, /not found/);
     });
 
-    it(`${name} does the same in an image on ubi-minimal, which has neither find nor xargs nor cmp`, () => {
+    it(`${name} gives the same result in an image based on ubi-minimal, which lacks find, xargs and cmp`, () => {
       const bao = `PATH=/usr/bin:/bin\n${COPYING_BAO}`;
       const left = ["find", "xargs", "cmp"];
       const [here, there] = [
@@ -60,7 +60,7 @@ needs("Linux").describe("tools that the server's image need not have (hazard I18
       assert.deepEqual(there, here);
     });
 
-    it(`${name} refuses without any one of them, names it, and changes nothing`, () => {
+    it(`${name} fails if any required tool is missing, names the tool, and changes nothing`, () => {
       const script = volumeFor(name, files);
       const before = readdirSync(script.data, { recursive: true }).sort();
       for (const tool of toolsOf(name)) {
@@ -72,7 +72,7 @@ needs("Linux").describe("tools that the server's image need not have (hazard I18
     });
   }
 
-  it("are all asked for in stage backup: what carry.sh lacks shows while the server serves", () => {
+  it("fileCopy.sh requires every tool that carry.sh requires, so a missing tool is found before the server stops", () => {
     const asked = toolsOf("fileCopy.sh");
     assert.deepEqual(
       toolsOf("carry.sh").filter((tool) => !asked.includes(tool)),
@@ -87,14 +87,14 @@ needs("Linux").describe("tools that the server's image need not have (hazard I18
     [carry, stopped("carry")],
     [setAside, stopped("set-aside").rendered("raft")],
   ] as readonly [Step, StepFixture][])
-    it(`step ${step.id} says which one, and what to do`, () =>
+    it(`step ${step.id} reports which tool is missing, and that nothing was changed`, () =>
       assert.rejects(
         jobsEnd(fixture, 29, { problem: "missing-tool", tool: "find" }).run(step),
         /lacks a tool.*Nothing was changed.*"tool":"find".*\[F82\]$/,
       ));
 });
 
-needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
+needs("Linux").describe("a copy whose verification is incomplete (hazards F18, I18)", () => {
   const failing = (tool: string) => ({ fakes: { [tool]: "exit 1" } });
   const silent = (tool: string) => ({ fakes: { [tool]: "exit 0" } });
 
@@ -103,7 +103,7 @@ needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
       ["fails", failing(tool)],
       ["gives nothing", silent(tool)],
     ] as const) {
-      it(`carry.sh proves nothing when ${tool} ${how}`, () => {
+      it(`carry.sh fails and installs no Raft store when ${tool} ${how}`, () => {
         const script = new JobScript("carry.sh");
         const run = script.run(COPYING_BAO, {}, tools);
         const promoted = script.has("vault.db");
@@ -111,7 +111,7 @@ needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
         assert.equal(promoted, false);
       });
 
-      it(`fileCopy.sh has copied nothing when ${tool} ${how}`, () => {
+      it(`fileCopy.sh fails and keeps no backup copy when ${tool} ${how}`, () => {
         const script = new JobScript("fileCopy.sh");
         const run = script.run("exit 1", {}, tools);
         const kept = script.has(`${KEEP}/backup`);
@@ -120,7 +120,7 @@ needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
       });
     }
 
-  it("carry.sh proves nothing when a tool ends badly after a part of its work", () => {
+  it("carry.sh fails if sha256sum exits with an error after hashing only some of the files", () => {
     const script = new JobScript("carry.sh");
     const part = 'PATH=/usr/bin:/bin; sha256sum "$@" | grep core/; exit 1';
     const run = script.run(
@@ -137,7 +137,7 @@ needs("Linux").describe("a proof of nothing (hazards F18, I18)", () => {
     [fileCopy, new StepFixture("file-copy"), /\[F83\]$/],
     [carry, new StepFixture("carry").release({}, true).stopped(), /\[I18\]$/],
   ] as readonly [Step, StepFixture, RegExp][])
-    it(`step ${step.id} takes no Job's word for it that 0 entries are all`, async () => {
+    it(`step ${step.id} fails if its Job reports success with 0 entries`, async () => {
       await assert.rejects(
         jobsEnd(fixture, 0, { entries: 0, bytes: 0, zeroByte: 0, temp: 0 }).run(step),
         code,

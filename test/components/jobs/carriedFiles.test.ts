@@ -28,14 +28,16 @@ const DAMAGE: Readonly<Record<string, (volume: FakeVolume) => void>> = {
   "not base64": (volume) => volume.put(ONE, '{"Value":"b2!l"}'),
 };
 
-/** What a server does that started before the fence was set. A power failure can look the same. */
+/**
+ * The writes of a server that started before the fence was set. A power failure can have the same effects.
+ */
 const WRITES: Readonly<Record<string, (volume: FakeVolume) => void>> = {
   changed: (volume) => volume.put(ONE, entry("newer")),
   deleted: (volume) => volume.removeEntry(ONE),
   added: (volume) => volume.put("sys/token/id/_new", entry("token")),
 };
 
-needs("Linux").describe("a file storage that differs from the manifest of the carry (F18)", () => {
+needs("Linux").describe("a file storage that differs from the manifest of its copy to Raft (F18)", () => {
   let volume: FakeVolume;
   let carried: Entries;
   beforeEach(() => {
@@ -57,20 +59,20 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
         written = volume.fileEntries();
       });
 
-      it("is copied again, and the earlier Raft store is kept", () => {
+      it("is copied to Raft again, and the earlier Raft store is kept", () => {
         assert.equal(volume.complete(CARRY)["superseded"], true);
         assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [written, written]);
         assert.deepEqual(supersededStores(), [carried]);
       });
 
       for (const [mode, rollback] of Object.entries({ DISCARD_WRITES, KEEP_WRITES }))
-        it(`keeps that difference in the rollback ${mode}, which repairs only the damage beside it`, () => {
+        it(`keeps that difference in the rollback ${mode}, which repairs only another, damaged entry`, () => {
           volume.put("sys/policy/_default", "\0\0");
           volume.complete(rollback);
           assert.deepEqual([volume.fileEntries(), volume.raftEntries(ASIDE)], [written, carried]);
         });
 
-      it("is refused and left alone once Raft has served, too", () => {
+      it("is left unchanged, and the copy and both rollbacks fail, if a server has also run on Raft", () => {
         volume.serveFromRaft({});
         const codes = [CARRY, DISCARD_WRITES, KEEP_WRITES].map((job) => volume.job(job).code);
         assert.deepEqual(
@@ -80,7 +82,7 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
       });
     });
 
-  it("does not cost the verified store of a run that crashed before it set the fence", () => {
+  it("is copied again, and the verified Raft store of a run that crashed before it set the fence is kept", () => {
     volume.write({ [`${KEEP}/promoting`]: "", [`${KEEP}/incoming/vault.db`]: volume.read("vault.db") });
     for (const path of ["vault.db", FENCE_FILE, ONE]) volume.removeEntry(path);
     volume.complete(CARRY);
@@ -89,7 +91,7 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
 
   describe("while the fence is intact", () => {
     for (const [kind, damage] of Object.entries(DAMAGE))
-      it(`keeps the verified Raft store, and is repaired from it: an entry that is ${kind}`, () => {
+      it(`is repaired from the verified Raft store, which stays unchanged, if an entry is ${kind}`, () => {
         damage(volume);
         const { code, result, output } = volume.job(CARRY);
         assert.deepEqual([code, result["entries"], result["restoredEntries"]], [0, 5, 1], output);
@@ -103,14 +105,14 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
         }
       });
 
-    it("loses no file by the repair", () => {
+    it("keeps the damaged file in a separate folder when it is repaired", () => {
       const differing = { [ONE]: '{"Value":"b3' };
       volume.write(differing);
       volume.complete(CARRY);
       assert.deepEqual(volume.fileEntries(`${KEEP}/damaged`), differing);
     });
 
-    it("does not stop the migration if it cannot be repaired, but stops each rollback", () => {
+    it("does not stop the migration if it cannot be repaired, but stops both kinds of rollback", () => {
       volume.put(ONE, "");
       const forward = volume.job(CARRY, FAILING_BAO);
       assert.deepEqual([forward.code, forward.result["damagedEntries"]], [0, 1], forward.output);
@@ -119,13 +121,13 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
       assert.deepEqual([volume.raftEntries(), volume.has(FENCE_FILE)], [carried, true]);
     });
 
-    it("is not taken for writes to both stores once Raft has served", () => {
+    it("is not mistaken for writes to both stores if an entry is empty and a server has run on Raft", () => {
       volume.serveFromRaft({});
       volume.put(ONE, "");
       assert.equal(volume.job(CARRY).code, 26);
     });
 
-    it("is never repaired with a newer write: only the rollback that keeps the writes goes on", () => {
+    it("is not repaired with a newer value from Raft, so only the rollback that keeps the writes succeeds", () => {
       volume.serveFromRaft({ [ONE]: entry("newer") });
       volume.put(ONE, "");
       assert.equal(volume.job(DISCARD_WRITES).code, 37);
@@ -134,7 +136,7 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
       assert.deepEqual(volume.fileEntries(), { ...carried, [ONE]: entry("newer") });
     });
 
-    it("is repaired from the backup copy where Raft has a newer write", () => {
+    it("is repaired from the backup copy if Raft has a newer value for the damaged entry", () => {
       volume.complete(DISCARD_WRITES, BACKUP, CARRY);
       volume.serveFromRaft({ [ONE]: entry("newer") });
       volume.put(ONE, "");
@@ -142,13 +144,13 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
       assert.deepEqual(volume.fileEntries(), carried);
     });
 
-    it("is left alone where the manifest itself is damaged", () => {
+    it("is left unchanged if the manifest itself is damaged", () => {
       volume.put(`${KEEP}/carried.manifest`, "");
       volume.complete(CARRY);
       assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [carried, carried]);
     });
 
-    it("is left alone where step set-aside has set the fence after the old server's last write", () => {
+    it("keeps the old server's last write in a rollback if step set-aside set the fence after that write", () => {
       volume.removeEntry(FENCE_FILE);
       volume.put(ONE, entry("newer"));
       volume.complete({ script: "setOldRaftAside.sh", env: { MIGRATION: "this" } }, DISCARD_WRITES);
@@ -156,7 +158,7 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
     });
   });
 
-  describe("without the fence, which earlier releases did not set in the carry", () => {
+  describe("without the fence, which earlier releases did not set during the copy", () => {
     beforeEach(() => volume.removeEntry(FENCE_FILE));
 
     it("gets its empty entries back from Raft, and keeps the old server's new writes", () => {
@@ -177,7 +179,7 @@ needs("Linux").describe("a file storage that differs from the manifest of the ca
       ["migrate fails", 30, entry("late"), FAILING_BAO],
       ["a new entry is empty", 21, "", STORING_BAO],
     ] as const)
-      it(`keeps the verified Raft store if the next carry does not succeed: ${why}`, () => {
+      it(`keeps the verified Raft store if the next copy fails because ${why}`, () => {
         volume.put("logical/m1/_late", content);
         assert.equal(volume.job(CARRY, bao).code, code);
         assert.deepEqual([volume.raftEntries(), volume.has("raft/raft.db")], [carried, true]);
@@ -209,20 +211,23 @@ needs("Linux").describe(
   },
 );
 
-needs("Linux").describe("entries that a power failure emptied before any carry had read them (F20)", () => {
-  it("are counted by a rollback, which lets the old server start again", () => {
-    const volume = new FakeVolume();
-    volume.put(ONE, "");
-    assert.equal(volume.complete(GUARD, KEEP_WRITES)["emptyEntries"], 1);
-    assert.equal(volume.has("vault.db"), false);
-  });
+needs("Linux").describe(
+  "entries that a power failure emptied before any copy to Raft had read them (F20)",
+  () => {
+    it("are counted by a rollback, which still lets the old server start again", () => {
+      const volume = new FakeVolume();
+      volume.put(ONE, "");
+      assert.equal(volume.complete(GUARD, KEEP_WRITES)["emptyEntries"], 1);
+      assert.equal(volume.has("vault.db"), false);
+    });
 
-  it("do not replace their last good version in the backup copy", () => {
-    const volume = new FakeVolume();
-    const before = volume.fileEntries();
-    volume.complete(BACKUP);
-    volume.put(ONE, "");
-    assert.equal(volume.complete(BACKUP)["zeroByte"], 1);
-    assert.deepEqual(volume.fileEntries(`${KEEP}/backup`), before);
-  });
-});
+    it("do not replace their last good version in the backup copy", () => {
+      const volume = new FakeVolume();
+      const before = volume.fileEntries();
+      volume.complete(BACKUP);
+      volume.put(ONE, "");
+      assert.equal(volume.complete(BACKUP)["zeroByte"], 1);
+      assert.deepEqual(volume.fileEntries(`${KEEP}/backup`), before);
+    });
+  },
+);

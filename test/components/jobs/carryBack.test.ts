@@ -11,7 +11,10 @@ const FILES = { aside: "t1", role: "first", source: "unknown" };
 const OPENED = ["core/leader/id", "core/raft/tls", "core/mounts/m1", "autopilot/non-voters"];
 const KEYS = ["core/keyring", "logical/m1/one", "logical/m2/new", "audit/a1/salt", "namespaces/n1/core/x"];
 
-/** A `bao operator migrate` from a Raft store with these keys. @param lost it logs these, too, and writes no file */
+/**
+ * Returns a `bao operator migrate` that reads a Raft store with these keys. It logs the keys in `lost`, too,
+ * but writes no file for them.
+ */
 function fromRaft(keys: readonly string[], lost: readonly string[] = []): string {
   const put = (key: string) =>
     `mkdir -p $WORK/files/${key.replace(/\/[^/]*$/, "")}; echo raft > $WORK/files/${key.replace(/([^/]*)$/, "_$1")}`;
@@ -21,7 +24,7 @@ function fromRaft(keys: readonly string[], lost: readonly string[] = []): string
 
 const RAFT = fromRaft([...KEYS, ...OPENED]);
 
-/** Carried over, served from Raft, and tried back. */
+/** Returns a volume after the copy to Raft, a server's run on Raft, and the rollback's trial. */
 function served(env: Record<string, string> = { KEEP_WRITES: "yes" }): JobScript {
   const script = new JobScript("rollbackAside.sh", FILES, env);
   script.put("audit/a0/_salt", '{"Value":"cw=="}');
@@ -39,7 +42,7 @@ const outsideOurs = (script: JobScript) =>
   Object.fromEntries(Object.entries(filesOf(script.data)).filter(([path]) => !path.startsWith(KEEP)));
 
 needs("Linux").describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
-  it("leaves Raft's entries as file storage, with joined tables, and others' files where they were", () => {
+  it("writes Raft's entries as file storage, with the joined mount tables, and leaves the user's files in place", () => {
     const script = served();
     assert.equal(script.succeeds(RAFT).result["kept"], 6);
     assert.deepEqual(outsideOurs(script), {
@@ -54,7 +57,7 @@ needs("Linux").describe("the Job of a rollback that keeps the writes (hazard F67
     });
   });
 
-  it("returns a folder whose only entry has a backslash in its name, which GNU sha256sum escapes", () => {
+  it("restores a folder whose only entry has a backslash in its name, which GNU sha256sum escapes", () => {
     const script = served();
     const odd = String.raw`mkdir -p $WORK/files/auth/a1; echo raft > $WORK/files/auth/a1/'_domain\user'
 printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
@@ -62,7 +65,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     assert.equal(script.read("auth/a1/_domain\\user"), "raft\n");
   });
 
-  it("deletes nothing of Raft or of the old file storage, which stays fenced", () => {
+  it("moves the Raft store and the old, still fenced file storage aside instead of deleting them", () => {
     const script = served();
     script.succeeds(RAFT);
     assert.equal(script.read(`${ASIDE}/vault.db`), "a server has run here");
@@ -76,7 +79,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     assert.ok(script.has(`${ASIDE}/file-storage/core/_migration`));
   });
 
-  it("ends the same after a kill at any point, and no server could start on half of each store", function () {
+  it("gives the same result when it is repeated after a kill at any point, and no server can start on a mix of both stores", function () {
     this.timeout(180_000);
     const script = served();
     const { states, code } = keepStates(script, RAFT);
@@ -92,7 +95,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     }
   });
 
-  it("is ended by a rollback that discards the writes, once the exchange has begun", () => {
+  it("is completed by a rollback that discards the writes, if it was interrupted while it swapped the stores", () => {
     const script = served();
     const killed = script.run(
       RAFT,
@@ -105,7 +108,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     assert.equal(script.read("logical/m2/_new"), "raft\n");
   });
 
-  it("takes the old file storage where no server has opened Raft", () => {
+  it("returns to the old file storage if no server has opened the Raft store", () => {
     const script = served();
     assert.equal(script.succeeds(fromRaft(KEYS)).result["kept"], undefined);
     assert.deepEqual(
@@ -114,7 +117,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     );
   });
 
-  it("takes the old file storage where Raft has the TLS keyring of the carry, and no write", () => {
+  it("returns to the old file storage if Raft has no new write, only the TLS keyring that the copy added", () => {
     const keys = [...KEYS, "core/mounts/m1", "core/raft/tls"];
     const digest = (text: string) => createHash("sha256").update(text).digest("hex");
     const carried = (hashed: string) => {
@@ -136,19 +139,24 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
       {},
     ],
     ["migrate has failed", 23, "echo broken >&2", {}],
-    ["migrate has failed at a name, and hides its error", 21, CANCELED, {}],
+    ["migrate has failed on an entry's name, and hides its error", 21, CANCELED, {}],
     ["migrate hides that the work folder is full", 23, CANCELED, { df: df(100) }],
-    ["migrate hides that the work folder takes no file", 23, `mkdir $WORK/probe; ${CANCELED}`, {}],
-    ["a mount was made since the trial", 26, fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]), {}],
+    [
+      "migrate hides that no file can be created in the work folder",
+      23,
+      `mkdir $WORK/probe; ${CANCELED}`,
+      {},
+    ],
+    ["a mount was added after the trial", 26, fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]), {}],
     ["the volume is full", 24, RAFT, { df: df(2000) }],
     [
-      "the volume has other bytes than were written",
+      "the volume returns different bytes than were written",
       23,
       RAFT,
       { cp: 'PATH=/usr/bin:/bin cp "$@"; case $3 in */outgoing) echo x > "$3/logical/m1/_one" ;; esac' },
     ],
   ] as const)
-    it(`moves nothing where ${why}`, () => {
+    it(`fails and moves nothing if ${why}`, () => {
       const script = served();
       const before = filesOf(script.data);
       const run = script.run(bao, {}, { fakes });

@@ -15,7 +15,7 @@ needs("Linux").describe("cleanup.sh", () => {
     Object.assign(carry, { data: script.data });
   });
 
-  it("removes the file storage and its copy, and leaves Raft's files and strangers as they are (hazard F38)", () => {
+  it("removes the file storage and its backup copy, and leaves Raft's files and the user's files unchanged (hazard F38)", () => {
     script.put("lost+found/x", "x");
     assert.equal(carry.run(COPYING_BAO).code, 0);
     script.put(".openbao-raft-migration/backup/core/_keyring", "copy");
@@ -28,13 +28,13 @@ needs("Linux").describe("cleanup.sh", () => {
       ["logical", "sys", ".openbao-raft-migration/backup"].filter((path) => script.has(path)),
       [],
     );
-    // The fence stays, so that old values start no empty server that somebody could initialise.
+    // The fence stays, so that old Helm values cannot start an empty server that somebody could initialise.
     assert.deepEqual(readdirSync(join(script.data, "core")), ["_migration"]);
     assert.equal(readFileSync(join(script.data, "vault.db"), "utf8"), "live");
     assert.equal(script.has("raft/raft.db") && script.has("notes/mine") && script.has("lost+found/x"), true);
   });
 
-  it("keeps an entry whose bytes are not those that were carried over", () => {
+  it("keeps an entry that has changed since it was copied to Raft", () => {
     carry.run(COPYING_BAO);
     script.put("logical/m1/_one", "changed since");
     const { result } = script.run(NO_BAO);
@@ -58,19 +58,19 @@ needs("Linux").describe("cleanup.sh", () => {
       assert.deepEqual([script.has(same), script.has(changed)], [false, true]);
     });
 
-  it("finishes what a killed run began", () => {
+  it("completes a cleanup that was killed halfway", () => {
     carry.run(COPYING_BAO);
     rmSync(join(script.data, "sys"), { recursive: true });
     const { code, result } = script.run(NO_BAO);
     assert.deepEqual([code, result["removed"], result["kept"]], [0, 4, 0]);
   });
 
-  it("refuses while no Raft store lies beside the file storage", () => {
+  it("fails and keeps the file storage if there is no Raft store beside it", () => {
     assert.equal(script.run(NO_BAO).code, 28);
     assert.equal(script.has("core/_keyring"), true);
   });
 
-  it("refuses a store that was not carried over by this program", () => {
+  it("fails and keeps the file storage if this program did not create the Raft store", () => {
     script.put("vault.db", "x");
     script.put("raft/raft.db", "x");
     assert.equal(script.run(NO_BAO).code, 29);

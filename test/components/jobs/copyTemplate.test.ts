@@ -72,7 +72,7 @@ describe("the pod template with the init container that copies the data", () => 
     ["the same policy", { securityContext: { fsGroupChangePolicy: "OnRootMismatch" } }, "OnRootMismatch"],
     ["another policy", { securityContext: { fsGroupChangePolicy: "Always" } }, "Always"],
     [
-      "the same preference",
+      "the same node preference",
       {
         securityContext: {},
         affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [onNode("node-2")] } },
@@ -80,7 +80,7 @@ describe("the pod template with the init container that copies the data", () => 
       "OnRootMismatch",
     ],
   ] as const)
-    it(`prefers the old node, has the policy ${policy}, and restores a pod with ${what}`, () => {
+    it(`prefers the old node, has fsGroupChangePolicy ${policy}, and can be reverted, if the original pod has ${what}`, () => {
       const set = structuredClone(SET);
       Object.assign(set.spec!.template.spec!, own);
       const before = structuredClone(set);

@@ -5,7 +5,10 @@ import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
 import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScript";
 import { needs } from "../../support/needs";
 
-/** The file storage has a folder "audit", too; the last one lies among the secrets. */
+/**
+ * The user's own files. The file storage also has a folder "audit", and the last file is in a folder of
+ * secrets.
+ */
 const FOREIGN: Readonly<Record<string, string>> = {
   "audit/audit.log": "x".repeat(2_000_000),
   "audit/empty.log": "",
@@ -15,7 +18,9 @@ const FOREIGN: Readonly<Record<string, string>> = {
 const DENIED = 'echo "sha256sum: $path: Permission denied" >&2';
 const CANARY = "logical/m1/_canary-name";
 
-/** A sha256sum that does `deed` in place of reading the canary, and ends badly as the real one. */
+/**
+ * A sha256sum that runs `deed` instead of reading the canary, and then exits with 1 as the real one would.
+ */
 function blind(deed: string): string {
   return `${REAL}
 [ $# -gt 0 ] || exec sha256sum
@@ -35,11 +40,11 @@ const failingFind = (error: string): string =>
   `${REAL}; find "$@"; case "$*" in *./logical*-type*) echo "find: canary: ${error}" >&2; exit 1 ;; esac`;
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
-  it("is none where a copy of an earlier run lies, whole or half: the volume was large enough for it", () => {
+  it("is accepted by fileCopy.sh if the missing space is taken by a complete or partial backup copy of an earlier run", () => {
     const script = new JobScript("fileCopy.sh");
     script.put("logical/big/_x", `{"Value":"${"x".repeat(20_000_000)}"}`);
     const size = "$(PATH=/usr/bin:/bin du -sk";
-    // Of the size that is asked for, to the KiB.
+    // The volume has exactly the size that the script requires.
     const disk = `total=$(( ${size} "$DATA/core" "$DATA/logical" "$DATA/sys" | PATH=/usr/bin:/bin awk '{ n += $1 } END { print n }') * 7 / 2 + 65600 ))`;
     const sized = {
       df: `${disk}\nused=${size} "$DATA" | PATH=/usr/bin:/bin cut -f1)\n${df(0).replace("9 9 0", "9 9 $((total - used))")}`,
@@ -52,7 +57,7 @@ needs("Linux").describe("a data volume that is full (hazard F33)", () => {
 });
 
 needs("Linux").describe("an entry with a backslash in its name, which GNU sha256sum escapes", () => {
-  it("is in the backup copy also where the entries of its folder are copied one by one", () => {
+  it("is included in the backup copy even if the entries of its folder are copied one by one", () => {
     const script = new JobScript("fileCopy.sh");
     script.put("logical/m1/_domain\\user", '{"Value":"eA=="}');
     script.put("logical/m1/notes.txt", "not an entry");
@@ -77,9 +82,9 @@ needs("Linux").describe("an entry that cannot be read (hazards I18, F20)", () =>
     ["carry.sh", 28],
     ["rollbackAside.sh", 25],
   ] as const)
-    // Only root can make a folder of somebody else.
+    // Only root can create a folder that belongs to another user.
     needs("root").it(
-      `is told by ${name} from a volume without file storage where the Job may not enter its folder`,
+      `is reported by ${name} as a closed folder, and not as a missing file storage, if the Job may not enter the folder`,
       () => {
         const closed = new JobScript(name, { aside: "t1", role: "first", offset: "0" });
         const folder = join(closed.data, "core");
@@ -91,7 +96,7 @@ needs("Linux").describe("an entry that cannot be read (hazards I18, F20)", () =>
       },
     );
 
-  it("is counted in stage backup, where it costs no outage, and is not named", () => {
+  it("makes fileCopy.sh fail in stage backup, before any outage, with a count but without the entry's name", () => {
     const run = script.run("exit 1", {}, { fakes: { grep: failingGrep(CANARY, "Permission denied") } });
     assert.deepEqual(
       [run.code, run.result],
@@ -102,18 +107,18 @@ needs("Linux").describe("an entry that cannot be read (hazards I18, F20)", () =>
     assert.doesNotMatch(run.output, /canary/);
   });
 
-  it("is counted when it is the keyring", () => {
+  it("is counted by fileCopy.sh if it is the keyring", () => {
     const run = script.run("exit 1", {}, { fakes: { grep: failingGrep("core/_keyring", "I/O error") } });
     assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
   });
 
-  it("is counted when it is a whole folder, which find passes over", () => {
+  it("is counted by fileCopy.sh if it is a whole folder, which find skips", () => {
     const find = failingFind("Permission denied");
     const run = script.run("exit 1", {}, { fakes: { find } });
     assert.deepEqual([run.code, run.result["unreadable"]], [25, 1], run.output);
   });
 
-  it("is none that the running server removed meanwhile, file or folder", () => {
+  it("is not reported if the running server has just removed the file or its folder", () => {
     const gone = "No such file or directory";
     const grep = `${REAL} rm -f "$DATA/${CANARY}"; ${failingGrep(CANARY, gone)}`;
     const run = script.succeeds("exit 1", {}, { fakes: { find: failingFind(gone), grep } });
@@ -121,7 +126,7 @@ needs("Linux").describe("an entry that cannot be read (hazards I18, F20)", () =>
   });
 
   for (const name of ["carry.sh", "rollbackAside.sh"] as const)
-    it(`is not named by ${name} either`, () => {
+    it(`makes ${name} fail without printing the entry's name`, () => {
       const other = new JobScript(name, { aside: "t1", role: "first" });
       Object.assign(other, { data: script.data });
       script.put(".openbao-raft-migration/carried.manifest", "x");
@@ -143,7 +148,7 @@ needs("Linux").describe("files on the data volume that are not the file storage'
     for (const [path, text] of Object.entries(FOREIGN)) assert.equal(script.read(path), text, path);
   });
 
-  /** Another script on the same volume. */
+  /** Runs another script on the same volume. */
   function run(
     name: ConstructorParameters<typeof JobScript>[0],
     files: Readonly<Record<string, string>> = {},
@@ -154,7 +159,7 @@ needs("Linux").describe("files on the data volume that are not the file storage'
     return done.result;
   }
 
-  it("are neither copied nor measured", () => {
+  it("are neither included in the backup copy nor counted in its sizes", () => {
     const { result, output } = script.succeeds("exit 1");
     const { entries, zeroByte, temp, moving } = result;
     assert.deepEqual([entries, zeroByte, temp, moving], [6, 0, 0, 0]);
@@ -164,10 +169,10 @@ needs("Linux").describe("files on the data volume that are not the file storage'
     assert.equal(script.read(".openbao-raft-migration/backup/logical/m1/_one"), '{"Value":"b25l"}');
   });
 
-  it("do not raise the limit of an entry before the stop (hazard I13)", () =>
+  it("do not count towards the size of the largest entry, which keyProof.sh reports (hazard I13)", () =>
     assert.ok(Number(run("keyProof.sh", { offset: "0" })["largest"]) < 100));
 
-  it("stop neither the carry nor the way back, and change no manifest", () => {
+  it("stop neither the copy to Raft nor the rollback, and do not change the manifest", () => {
     const carried = run("carry.sh");
     assert.equal(carried["entries"], 6);
     assert.equal(sameManifestClaim(script.data, carried).holds, true);

@@ -10,9 +10,13 @@ needs("Linux").describe("finalSnapshot.sh", () => {
   for (const [what, mark, copied] of [
     ["the store at the volume's root", undefined, "at the root"],
     ["the store that a killed run of this migration has set aside", "this-migration 2\n", "set aside"],
-    ["the store at the root under the mark of another migration", "another-migration 2\n", "at the root"],
+    [
+      "the store at the volume's root if the marker file belongs to another migration",
+      "another-migration 2\n",
+      "at the root",
+    ],
   ] as const)
-    it(`serves ${what} (F68)`, () => {
+    it(`starts its server on a copy of ${what} (F68)`, () => {
       const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
       for (const [path, text] of [
         ["", "at the root"],
@@ -26,12 +30,12 @@ needs("Linux").describe("finalSnapshot.sh", () => {
 
   for (const [when, moved, atRoot] of [
     ["between its moves", ["vault.db"], ["raft/raft.db"]],
-    ["before its mark", ["vault.db", "raft/raft.db"], []],
+    ["before it wrote its marker file", ["vault.db", "raft/raft.db"], []],
   ] as const)
-    it(`serves the whole old store where the Job that set it aside was killed ${when} (F1)`, () => {
+    it(`starts its server on the complete old store if the Job that set it aside was killed ${when} (F1)`, () => {
       const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
       script.put(`${KEEP}/setting-aside`, "");
-      // What a server that was started since has made.
+      // A server that started in the meantime has created these files.
       for (const name of moved) script.put(name, "empty");
       for (const name of moved) script.put(`${KEEP}/old-raft/${name}`, "old");
       for (const name of atRoot) script.put(name, "old");
@@ -39,7 +43,7 @@ needs("Linux").describe("finalSnapshot.sh", () => {
       assert.deepEqual([code, output], [0, "oldold"]);
     });
 
-  it("ends a copy that nobody talks to: its runner has died, and it would revoke renewed leases (F1, F17)", () => {
+  it("stops its server if nobody connects for two minutes, because an abandoned copy would revoke renewed leases (F1, F17)", () => {
     const script = new JobScript("finalSnapshot.sh", {}, { MIGRATION: "this-migration" });
     for (const name of ["vault.db", "raft/raft.db"]) script.put(name, "the store");
     const run = script.run("exec /bin/sleep 50", {}, { fakes: { sleep: "exit 0" } });

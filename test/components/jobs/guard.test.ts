@@ -18,7 +18,7 @@ needs("Linux").describe("guard.sh", () => {
   };
   const at = (path: string) => join(script.data, path);
 
-  it("puts a file in the place of Raft's database, which is none, and stays what it is when it runs twice", () => {
+  it("puts a placeholder at vault.db, and leaves it unchanged on a second run", () => {
     run("raft");
     for (const _ of [1, 2]) {
       script.succeeds("exit 1");
@@ -27,19 +27,19 @@ needs("Linux").describe("guard.sh", () => {
     assert.equal(script.read("logical/m1/_one"), '{"Value":"b25l"}');
   });
 
-  it("refuses where a Raft store lies that this program did not make (F19)", () => {
+  it("refuses to overwrite a Raft store that this program did not create (F19)", () => {
     run("raft").put("vault.db", "a store");
     assert.equal(script.run("exit 1").code, 20);
     assert.equal(script.read("vault.db"), "a store");
   });
 
-  it("fences the file storage by the lock of `bao operator migrate`, with a text that a server logs", () => {
+  it("fences the file storage with the lock file of `bao operator migrate`, whose text names this program", () => {
     assert.equal(run("file").run("exit 1").code, 0);
     const { Value } = JSON.parse(script.read("core/_migration")) as { Value: string };
     assert.match(Buffer.from(Value, "base64").toString(), /^\{"start":"openbao-raft-migration has fenced/);
   });
 
-  it("lifts its own guards, and no lock of another", () => {
+  it("removes its own placeholder, but not the lock of another migrate", () => {
     run("none").put("vault.db", NO_DATABASE);
     script.put(`${KEEP}/guard`, NO_DATABASE);
     script.put("core/_migration", "of a migrate that runs");
@@ -48,8 +48,8 @@ needs("Linux").describe("guard.sh", () => {
   });
 });
 
-needs("Linux").describe("carry.sh behind the guard", () => {
-  it("leaves no moment without it or the whole store beside a fenced file storage, wherever the Job is killed (F40)", () => {
+needs("Linux").describe("carry.sh on a volume with the guard", () => {
+  it("leaves either the guard, or the complete Raft store and a fenced file storage, wherever the Job is killed (F40)", () => {
     const script = new JobScript("carry.sh");
     script.put("vault.db", NO_DATABASE);
     script.put(`${KEEP}/guard`, NO_DATABASE);

@@ -25,7 +25,7 @@ needs("Linux").describe(
   "a server that was started while the Job's pod waited for a node (hazards F22, F9)",
   () => {
     for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
-      it(`keeps its store: ${name} moves and removes nothing that is open`, async () => {
+      it(`keeps its store, because ${name} fails while vault.db is locked`, async () => {
         const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
         script.put("vault.db", "the live store");
         if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
@@ -34,7 +34,7 @@ needs("Linux").describe(
         const kept = script.has("vault.db");
         process.kill(-server.pid!);
         await once(server, "exit");
-        // Its child has the lock, too, and may end later.
+        // The child process also holds the lock, and may exit later.
         await untilLocked(join(script.data, "vault.db"), false);
         assert.deepEqual([run.result, kept], [{ problem: "server-runs" }, true], run.output);
         assert.equal(script.run("exit 1").code, 0);
@@ -42,7 +42,7 @@ needs("Linux").describe(
       });
 
     for (const name of ["setOldRaftAside.sh", "wipeFresh.sh"] as const)
-      it(`is not supposed on NFS, which locks no file that is only read: ${name}`, () => {
+      it(`is not falsely detected by ${name} on NFS, which cannot lock a file that is opened read-only`, () => {
         const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "" });
         script.put("vault.db", "the old store");
         if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
@@ -54,7 +54,7 @@ needs("Linux").describe(
 
 needs("Linux").describe("the tools of the Jobs that work while the server is down (hazard I18)", () => {
   for (const name of ["finalSnapshot.sh", "wipeFresh.sh"] as const)
-    it(`are all asked for by setOldRaftAside.sh, which looks before the stop: ${name}`, () => {
+    it(`are all required by setOldRaftAside.sh, which checks for them before the stop, in the case of ${name}`, () => {
       const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "t1" });
       for (const path of ["vault.db", "raft/raft.db", "node-id"]) script.put(path, "the store");
       if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");
@@ -62,7 +62,7 @@ needs("Linux").describe("the tools of the Jobs that work while the server is dow
       assert.doesNotMatch(run.output, /not found/);
     });
 
-  it("are all that it looks for then: nothing is moved under the running server", () => {
+  it("are checked by setOldRaftAside.sh before the stop without moving any file of the running server", () => {
     const script = new JobScript("setOldRaftAside.sh", {}, { MIGRATION: "none", LOOK_ONLY: "yes" });
     script.put("vault.db", "the live store");
     const run = script.run("exit 1");

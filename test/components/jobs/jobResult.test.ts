@@ -14,7 +14,10 @@ describe("the result of a Job", () => {
   let fixture: StepFixture;
   beforeEach(() => (fixture = new StepFixture("carry")));
 
-  /** The container of a pod of the Job with this uid ends once the Job runs. */
+  /**
+   * Once the Job is created, adds a pod with this controller uid, whose container has the state `terminated`
+   * or still runs.
+   */
   function endsWhileTheJobRuns(
     uid: string | undefined,
     terminated: object | undefined,
@@ -42,13 +45,13 @@ describe("the result of a Job", () => {
     fixture.kube.put(`${JOBS}/${NAME}`, { ...job, status: { conditions: [{ type, status: "True" }] } });
   }
 
-  it("is there when the script has ended with it: the Job says so two seconds later, inside the outage", async () => {
+  it("is taken from the terminated container, without waiting for the Job's status", async () => {
     endsWhileTheJobRuns(undefined, { exitCode: 0, message: '{"entries":3}' });
     assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 0, facts: { entries: 3 } });
     assert.equal(fixture.kube.peek<{ status?: object }>(`${JOBS}/${NAME}`)?.status, undefined);
   });
 
-  /** The script runs, as far as the kubelet has told, and its log says this. */
+  /** The kubelet still reports the script as running, and its log has this text. */
   function saysInItsLog(log: string): void {
     endsWhileTheJobRuns(undefined, undefined);
     fixture.kube.answer("lines", `${PODS}/p/log`, () => log);
@@ -58,12 +61,12 @@ describe("the result of a Job", () => {
     [0, { entries: 3 }],
     [21, { empty: 2 }],
   ] as const)
-    it(`is there when the script's log has it, with exit code ${exitCode}: the kubelet says a second later that it has ended`, async () => {
+    it(`is taken from the log, with exit code ${exitCode}, before the kubelet reports that the container has ended`, async () => {
       saysInItsLog(`@total 3\n@copied 3\n@result ${exitCode} ${JSON.stringify(facts)}\n`);
       assert.deepEqual(await runJob(fixture.context, JOB), { exitCode, facts });
     });
 
-  it("comes with the progress of the copy, once a number, from the same log (hazard F23)", async () => {
+  it("is preceded by the copy's progress from the same log, and each count is shown once (hazard F23)", async () => {
     saysInItsLog('@total 4\nof no concern\n@copied 3\n@copied 3\n@copied 4\n@result 0 {"entries":4}\n');
     await runJob(fixture.context, JOB);
     assert.deepEqual(fixture.said, [
@@ -72,7 +75,7 @@ describe("the result of a Job", () => {
     ]);
   });
 
-  it("reports no more entries than the total, although the copy adds Raft's TLS keyring", async () => {
+  it("is preceded by progress that never exceeds the total, although the copy adds Raft's TLS keyring", async () => {
     saysInItsLog('@total 4\n@copied 5\n@copied 6\n@result 0 {"entries":4}\n');
     await runJob(fixture.context, JOB);
     assert.deepEqual(fixture.said, ["4 of 4 storage entries copied"]);
@@ -80,9 +83,9 @@ describe("the result of a Job", () => {
 
   for (const [how, fails] of [
     ["cut", true],
-    ["ended well, as by an API server that is replaced", false],
+    ["closed cleanly, as when the API server is replaced,", false],
   ] as const)
-    it(`is read on where the connection is ${how} in the middle of a long copy, and nothing is shown twice`, async () => {
+    it(`is still read if the log's connection is ${how} during a long copy, and no progress is shown twice`, async () => {
       endsWhileTheJobRuns(undefined, undefined);
       let reads = 0;
       fixture.kube.answer("lines", `${PODS}/p/log`, (path) => {
@@ -98,13 +101,13 @@ describe("the result of a Job", () => {
     });
 
   for (const log of ["@copied 3\n", '@result 0 {"entri', "@result 0 \n"])
-    it(`is not in a log that ends too early: ${JSON.stringify(log)} (hazard F16)`, async () => {
+    it(`is reported as missing if the log ends early with ${JSON.stringify(log)} (hazard F16)`, async () => {
       saysInItsLog(log);
       setTimeout(() => jobEnds("Complete"), 100);
       await assert.rejects(runJob(fixture.context, JOB), /left no result/);
     });
 
-  it("is none of a script that ran until the Job's deadline, and that is no lack of a place (hazard F16)", async () => {
+  it("is reported as missing, and not as a pod that did not start, if the script ran until the Job's deadline (hazard F16)", async () => {
     endsWhileTheJobRuns(undefined, undefined);
     setTimeout(() => fixture.kube.drop(`${PODS}/p`), 100);
     setTimeout(() => jobPassesDeadline(fixture.kube, NAME), 150);
@@ -127,12 +130,12 @@ describe("the result of a Job", () => {
     );
   });
 
-  it("is a refusal of the script as well, with its facts", async () => {
+  it("includes the exit code and the facts of a script that failed", async () => {
     endsWhileTheJobRuns(undefined, { exitCode: 21, message: '{"empty":2}' });
     assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 21, facts: { empty: 2 } });
   });
 
-  it("is none of a pod that an earlier Job of this name left behind (hazard F17)", async () => {
+  it("is not taken from a pod that an earlier Job of the same name left behind, while the Job runs (hazard F17)", async () => {
     endsWhileTheJobRuns("of-an-earlier-job", { exitCode: 0, message: '{"entries":3}' });
     const result = runJob(fixture.context, JOB).then(
       () => "taken",
@@ -142,14 +145,14 @@ describe("the result of a Job", () => {
     assert.match(await result, /was deleted by somebody else while it ran/);
   });
 
-  it("is none of such a pod once the Job has ended, either (hazard F17)", async () => {
+  it("is not taken from a pod that an earlier Job of the same name left behind, after the Job has ended (hazard F17)", async () => {
     endsWhileTheJobRuns("of-an-earlier-job", { exitCode: 0, message: '{"entries":3}' });
     setTimeout(() => jobEnds("Complete"), 100);
     await assert.rejects(runJob(fixture.context, JOB), /left no result/);
   });
 
   for (const early of [true, false])
-    it(`is that of the script, whatever container an injector put before it: ${early ? "pod" : "Job"} ended (hazard F16)`, async () => {
+    it(`is taken from the script's container and not from an injected sidecar, once the ${early ? "pod" : "Job"} has ended (hazard F16)`, async () => {
       const sidecar = { terminated: { exitCode: 0, message: '{"entries":9}' } };
       const own = early ? { exitCode: 0, message: '{"entries":3}' } : { exitCode: 137 };
       endsWhileTheJobRuns(undefined, own, sidecar);
@@ -162,7 +165,7 @@ describe("the result of a Job", () => {
     [[], true],
     [[{ name: "collector" }], false],
   ] as const)
-    it(`leaves ${left ? "a Job that ends by itself" : "no Job with a container that runs on: it would hold the volume"} (hazard F37)`, async () => {
+    it(`is returned, and ${left ? "a Job that ends by itself stays" : "a Job whose sidecar would keep the volume attached is removed"} (hazard F37)`, async () => {
       endsWhileTheJobRuns(undefined, { exitCode: 0, message: "{}" });
       const list = fixture.kube.list.bind(fixture.kube);
       fixture.kube.list = async (path, query) =>
@@ -171,7 +174,7 @@ describe("the result of a Job", () => {
       assert.equal(fixture.kube.peek(`${JOBS}/${NAME}`) !== undefined, left);
     });
 
-  it("is none of a container that was killed: what ended it, the Job tells (hazard F16)", async () => {
+  it("is reported as missing if the container exited with 0 but wrote no termination message (hazard F16)", async () => {
     endsWhileTheJobRuns(undefined, { exitCode: 0 });
     setTimeout(() => jobEnds("Complete"), 100);
     await assert.rejects(runJob(fixture.context, JOB), /its script did not finish/);
@@ -179,7 +182,7 @@ describe("the result of a Job", () => {
 });
 
 describe("a Job's pod whose volume does not attach (F37)", () => {
-  it("is told of while the server is down, with what holds it, and not only when the copy's hour is over", async () => {
+  it("is reported with its waiting reason after half a minute, long before the Job's timeout", async () => {
     const fixture = new StepFixture("carry");
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb !== "create" || path !== JOBS) return;

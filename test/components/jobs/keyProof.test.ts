@@ -7,19 +7,19 @@ import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/se
 import { needs } from "../../support/needs";
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
-  it("is found before the stop: file-copy measured it days ago", () => {
+  it("is detected by keyProof.sh just before the stop, because step file-copy may have measured it days ago", () => {
     const script = new JobScript("keyProof.sh", { offset: "0" });
     const [, times, over, margin] = /used \* (\d+) \/ (\d+) \+ (\d+)/
       .exec(readFileSync("components/jobs/fileCopy.sh", "utf8"))!
       .map(Number);
     const stat = 'case "$*" in */core/*) echo 1000000 2000000 ;; esac';
-    // What file-copy asked for, without its copy: that is there.
+    // This is the space that file-copy required, minus the backup copy, which already exists.
     const needed = 1_000_000 * (times! / over! - 1) + margin!;
     const less = script.run("exit 1", {}, { fakes: { stat, df: df(needed - 1) } });
     const expected = { problem: "no-space", freeKiB: needed - 1, neededKiB: needed };
     assert.deepEqual([less.code, less.result], [24, expected], less.output);
     assert.equal(script.run("exit 1", {}, { fakes: { stat, df: df(needed) } }).code, 0);
-    // A carry takes its own earlier copy away first.
+    // A repeated copy to Raft first removes its earlier Raft store, which frees the space.
     script.put(".openbao-raft-migration/carried", "x");
     assert.equal(script.run("exit 1", {}, { fakes: { stat, df: df(needed - 1) } }).code, 0);
   });
@@ -49,14 +49,14 @@ needs("Linux").describe("keyProof.sh", () => {
     return found;
   }
 
-  it("gives both entries in one message", () => {
+  it("returns the stored keys and the keyring in one termination message, with their digest", () => {
     const text = put(sealedStore());
     assert.deepEqual(slices(), [text]);
     const { result } = script.run("exit 1", { offset: "0" });
     assert.equal(result["digest"], createHash("sha256").update(text).digest("hex"));
   });
 
-  it("gives the size of the largest file as it is now, with the first slice (hazard I13)", () => {
+  it("reports the current size of the largest entry, but only with the first slice of its result (hazard I13)", () => {
     put(sealedStore());
     script.put("logical/m1/_late", `{"Value":"${"x".repeat(1_999_988)}"}`);
     for (const path of ["raft/raft.db", "lost+found/x", ".openbao-raft-migration/backup/x"])
@@ -65,7 +65,7 @@ needs("Linux").describe("keyProof.sh", () => {
     assert.equal(script.run("exit 1", { offset: "5" }).result["largest"], 0);
   });
 
-  it("reads every entry while the server serves: the carry then has them in the node's memory (hazard F23)", () => {
+  it("reads every entry before the stop, so that the copy to Raft finds them in the node's page cache (hazard F23)", () => {
     put(sealedStore());
     script.put("logical/m1/deep/_late", '{"Value":""}');
     const grep = `for one in "$@"; do echo "$one" >> "$DATA/../read"; done\nPATH=/usr/bin:/bin exec grep "$@"`;
@@ -76,33 +76,33 @@ needs("Linux").describe("keyProof.sh", () => {
       assert.ok(read.includes(`./${entry}`), `${entry} is not among ${read.join(", ")}`);
   });
 
-  it("gives a keyring of 60 terms in slices that make the whole", () => {
+  it("returns a keyring with 60 key terms in several slices that add up to the whole", () => {
     const text = put(sealedStore({ terms: 60 }));
     const parts = slices();
     assert.ok(parts.length > 2);
     assert.equal(parts.join(""), text);
   });
 
-  it("gives the keyring alone of a store without stored keys", () => {
+  it("returns only the keyring if the store has no stored keys", () => {
     const text = put(sealedStore({ legacy: true }));
     assert.match(text, /^\./);
     assert.equal(slices().join(""), text);
   });
 
-  it("changes nothing on the volume", () => {
+  it("leaves the keyring on the volume unchanged", () => {
     put(sealedStore());
     const before = script.read("core/_keyring");
     slices();
     assert.equal(script.read("core/_keyring"), before);
   });
 
-  it("finds what a crash has left since the copy: the carry would stop at it with the server down (hazard F20)", () => {
+  it("reports empty entries and old .temp files, which would otherwise stop the copy during the outage (hazard F20)", () => {
     put(sealedStore());
     script.put("logical/m1/_empty", "");
     assert.deepEqual(script.run("exit 1", { offset: "0" }).result["zeroByte"], 1);
     script.removeEntry("logical/m1/_empty");
     script.put("logical/m1/_one.temp", "half");
-    // A running server writes each entry so, and renames it.
+    // A running server writes each entry to a .temp file and then renames it, so a recent one is not damage.
     assert.equal(script.run("exit 1", { offset: "0" }).code, 0);
     const hourAgo = new Date(Date.now() - 3_600_000);
     utimesSync(join(script.data, "logical/m1/_one.temp"), hourAgo, hourAgo);
@@ -110,7 +110,7 @@ needs("Linux").describe("keyProof.sh", () => {
     assert.deepEqual([run.code, run.result["temp"]], [25, 1]);
   });
 
-  it("asks for no room for a copy on the way back from a reseed, where none is made (hazard F67)", () => {
+  it("requires no free space for a copy in the rollback of a reseed, which makes no copy (hazard F67)", () => {
     put(sealedStore());
     const fakes = { df: "printf 'x\\nx x x 10 x\\n'" };
     assert.equal(script.run("exit 1", { offset: "0" }, { fakes }).code, 24);

@@ -42,13 +42,13 @@ describe("the Jobs at the end of a step", () => {
     fixture.kube.answer("lines", `${PODS}/${name}-x/log`, () => log);
   }
 
-  it("are removed without a word, after the journal has the result", async () => {
+  it("are removed without a message, after the journal has recorded the result", async () => {
     jobsEnd(fixture, 0, {});
     await run();
     assert.deepEqual([await left(), fixture.said, fixture.kube.writes.at(-1)?.verb], [[], [], "remove"]);
   });
 
-  it("lose their pod at once if this step has the script's result, and all others keep their grace period", async () => {
+  it("have their pod deleted at once if this step has the script's result, and otherwise keep their grace period", async () => {
     putJob("abandoned");
     jobsEnd(fixture, 0, {});
     await run();
@@ -73,14 +73,14 @@ describe("the Jobs at the end of a step", () => {
     [1, {}],
     [0, undefined],
   ] as const)
-    it(`are removed after a failure with exit code ${exitCode}, and the log is kept once`, async () => {
+    it(`are removed after a failure with exit code ${exitCode}, and the failed Job's log is shown once`, async () => {
       jobsEnd(fixture, exitCode, facts).kube.answer("lines", /log$/, () => "@facts data\nmv: \x1bI/O error");
       await assert.rejects(run(), /ended with exit/);
       assert.deepEqual(await left(), []);
       assert.deepEqual(fixture.said, ["The log of the failed Job openbao-raft-guard:\n  mv: ?I/O error"]);
     });
 
-  it("include those of earlier runs, but no template and no Job of the user", async () => {
+  it("are removed together with those of earlier runs, but templates and the user's Jobs stay", async () => {
     putJob("passed", "Complete", "fine");
     putJob("failed", "Failed", "disk full");
     putJob("abandoned");
@@ -91,7 +91,7 @@ describe("the Jobs at the end of a step", () => {
     assert.deepEqual(fixture.said, ["The log of the failed Job failed:\n  disk full"]);
   });
 
-  it("stay during the outage, and a run that fails there leaves only a script that still works", async () => {
+  it("stay during the outage, unless the run fails, which removes all but those whose script still runs", async () => {
     await fixture.done("stop");
     putJob("ended", "Complete");
     putJob("just-ended", undefined, "@result 24 {}");
@@ -102,7 +102,7 @@ describe("the Jobs at the end of a step", () => {
     assert.deepEqual(await left(), ["copying"]);
   });
 
-  it("stay until a reseed is recorded, so that none of the user's runs twice", async () => {
+  it("stay until the reseed is recorded as done, so that none of the user's Jobs runs twice", async () => {
     await fixture.context.journal.append({ step: "reseed-jobs", beat: "act", observed: {} });
     putJob("openbao-reseed-0-a", "Complete");
     putJob("openbao-reseed-1-b", "Failed", "a password");
@@ -113,7 +113,7 @@ describe("the Jobs at the end of a step", () => {
     assert.deepEqual([await left(), fixture.said], [[], []]);
   });
 
-  it("stay if another run has the Lease", async () => {
+  it("stay if another run holds the Lease", async () => {
     putJob("of-the-other-run");
     const assertHeld = () => Promise.reject(Object.create(LeaseHeld.prototype) as Error);
     await removeLeftJobs(underLease(fixture.context, { ...fixture.context.lease, assertHeld }), true);

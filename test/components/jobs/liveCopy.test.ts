@@ -49,7 +49,7 @@ needs("Linux").describe("work on the volume of a running server (F33)", () => {
         assert.equal(run(job, withInodes(counts)).code, 0));
   }
 
-  it("the rollback and its trial count the inodes of the new file storage", () => {
+  it("the rollback and its trial fail if too few inodes are free for the new file storage", () => {
     volume.complete(CARRY);
     volume.serveFromRaft({});
     volume.putRollbackTables();
@@ -57,7 +57,7 @@ needs("Linux").describe("work on the volume of a running server (F33)", () => {
       assert.equal(run(job, withInodes("1000 740 260")).result["freeInodes"], 260);
   });
 
-  it("a refusal says what is free, what is needed, and what to do", () => {
+  it("the error for too few inodes says how many are free, how many are needed, and what to do", () => {
     const { result: facts } = run(BACKUP, withInodes("1000 740 260"));
     const refusal = Promise.resolve().then(() =>
       throwUnlessSucceeded({ exitCode: 24, facts }, { 24: ["no room", "F33"] }),

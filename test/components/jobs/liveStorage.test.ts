@@ -72,7 +72,7 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
       assert.deepEqual(volume.fileEntries(`${KEEP}/backup`), before);
     });
 
-    it(`takes no write or delete of a busy server for damage, with ${toolset}`, async () => {
+    it(`does not mistake a busy server's writes and deletions for damage, with ${toolset}`, async () => {
       const server = spawn(process.execPath, ["-e", BUSY_SERVER], { cwd: volume.data });
       try {
         await once(server.stdout, "data");
@@ -92,17 +92,25 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
 
   for (const [kind, code, make] of [
     [
-      "a link in the place of a folder of OpenBao",
+      "a symbolic link that replaces one of OpenBao's folders",
       27,
       () => symlinkSync("/nowhere", join(volume.data, "audit")),
     ],
-    ["a link in the place of the leases", 27, () => symlinkSync("/nowhere", join(volume.data, "sys/expire"))],
-    ["a link to a folder with entries", 27, () => symlinkSync("m1", join(volume.data, "logical/m2"))],
-    ["a link to an entry", 27, () => symlinkSync("_one", join(volume.data, "logical/m1/_link"))],
+    [
+      "a symbolic link that replaces the folder of the leases",
+      27,
+      () => symlinkSync("/nowhere", join(volume.data, "sys/expire")),
+    ],
+    [
+      "a symbolic link to a folder with entries",
+      27,
+      () => symlinkSync("m1", join(volume.data, "logical/m2")),
+    ],
+    ["a symbolic link to an entry", 27, () => symlinkSync("_one", join(volume.data, "logical/m1/_link"))],
     ["a name with two dots and a line break", 27, () => volume.put("logical/m1/a..\nb", "text")],
     ["a name with a line break", 26, () => volume.put("logical/m1/_a\nb", entry("a"))],
   ] as const)
-    it(`finds ${kind} that came after the backup copy`, () => {
+    it(`fails on ${kind}, even if it appeared after the backup copy`, () => {
       make();
       assert.equal(volume.job(KEY_PROOF).code, code);
     });
@@ -134,7 +142,7 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
 
 needs("Linux").describe("a file that the copy to Raft is the first to read (F20)", () => {
   for (const bao of [CANCELED, "echo 'error reading entry: invalid character' >&2"])
-    it(`is named as the cause if it is malformed: ${bao}`, () => {
+    it(`is reported as a damaged entry if it is malformed and migrate fails like this: ${bao}`, () => {
       const volume = new FakeVolume();
       volume.write(MALFORMED);
       const { code, result } = volume.job(
@@ -144,7 +152,7 @@ needs("Linux").describe("a file that the copy to Raft is the first to read (F20)
       assert.deepEqual([code, result], [21, { problem: "damaged-entries", malformed: 9 }]);
     });
 
-  it("is verified if it lacks only its final line break, unless its value has changed", () => {
+  it("passes the verification if it lacks only its final line break, but not if its value has changed", () => {
     const addsLineBreak = (value: string): string =>
       `${STORING_BAO}\ncase "$*" in *back.hcl*) echo '${entry(value)}' > $WORK/back/logical/m1/_one ;; esac`;
     const codes = ["one", "other"].map((value) => new FakeVolume().job(CARRY, addsLineBreak(value)).code);

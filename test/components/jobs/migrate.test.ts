@@ -10,7 +10,7 @@ needs("Linux").describe("rate limit quotas", () => {
     "namespaces/n1/sys/quotas/rate-limit/_team": entry("quota"),
   };
 
-  it("are left out of an isolated copy, and are part of the real copy", () => {
+  it("are left out of the trial's copy, but are included in the real copy to Raft", () => {
     const volume = new FakeVolume();
     volume.write(QUOTAS);
     volume.complete({

@@ -15,7 +15,10 @@ const CONFIGS = [
   { carry: "restore", snapshot: { file: "/tmp/one.snap" } },
 ];
 
-/** Every Job and probe pod for a server with these security contexts; the steps make all other Jobs by the same function. */
+/**
+ * Returns every planned Job and probe pod for a server with these security contexts. The steps build all
+ * other Jobs with the same function.
+ */
 function pods(pod: object, container: object = {}, env: V1EnvVar[] = []): V1PodSpec[] {
   const set = { metadata: { name: "openbao" }, ...statefulSet(1) } as unknown as V1StatefulSet;
   const template = set.spec!.template.spec!;
@@ -31,7 +34,7 @@ function pods(pod: object, container: object = {}, env: V1EnvVar[] = []): V1PodS
   );
 }
 
-/** What the standard's rules have against a pod. */
+/** Returns the rules of the standard that the pod violates. */
 function faults(pod: V1PodSpec): string[] {
   const { securityContext: own = {}, volumes = [], initContainers = [] } = pod;
   const types = volumes.flatMap(({ name: _name, ...type }) => Object.keys(type));
@@ -46,7 +49,7 @@ function faults(pod: V1PodSpec): string[] {
         allowPrivilegeEscalation !== false ||
         privileged === true ||
         JSON.stringify(capabilities) !== '{"drop":["ALL"]}' ||
-        // Nothing that stands over the pod's own settings.
+        // The container must not override any of the pod's settings.
         Object.keys(rest).join() !== "readOnlyRootFilesystem" ||
         ports.some(({ hostPort }) => hostPort !== undefined)
       );
@@ -58,10 +61,10 @@ function faults(pod: V1PodSpec): string[] {
 describe('Jobs and probe pods meet the Pod Security Standard "restricted"', () => {
   const chart = { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000, fsGroup: 1000 };
   const SERVERS = [
-    { title: "as the chart has it", pod: chart, user: 100 },
+    { title: "with the chart's defaults", pod: chart, user: 100 },
     { title: "that leaves its user to the image", pod: {}, user: undefined },
     {
-      title: "that is allowed more",
+      title: "that has more privileges",
       pod: { ...chart, runAsNonRoot: false, seccompProfile: { type: "Unconfined" } },
       user: 100,
     },
@@ -72,7 +75,7 @@ describe('Jobs and probe pods meet the Pod Security Standard "restricted"', () =
       user: 100,
     },
     {
-      title: "whose pod runs as root, which its entry point does not stay",
+      title: "whose pod starts as root and whose entry point drops root",
       pod: { runAsUser: 0 },
       user: 100,
     },
@@ -86,7 +89,7 @@ describe('Jobs and probe pods meet the Pod Security Standard "restricted"', () =
     });
   }
 
-  it("but for one rule beside a server that stays root: nobody else can read the files that it has written", () => {
+  it("except for runAsNonRoot if the server keeps running as root, because only root can read its files", () => {
     const env = [{ name: "BAO_SKIP_DROP_ROOT", value: "1" }];
     for (const pod of pods({ runAsUser: 0 }, {}, env)) assert.deepEqual(faults(pod), ["runAsNonRoot"]);
   });
@@ -99,23 +102,23 @@ describe("a server whose pod leaves its user to the image", () => {
     return (await withImageUser(kube, set)).spec!.template.spec!.securityContext?.runAsUser;
   };
 
-  it("has Jobs as the image's user, by number: the kubelet starts no pod that only promises not to be root", async () =>
+  it("gets Jobs with the image's numeric user ID, because the kubelet cannot verify runAsNonRoot without one", async () =>
     assert.equal(await userIn(new FakeKube()), 100));
 
-  it("has Jobs as the namespace's user on OpenShift, which gives it to them", async () => {
+  it("gets Jobs without runAsUser on OpenShift, which assigns the namespace's user", async () => {
     const openShift = new FakeKube().answer("get", "/apis/security.openshift.io/v1", () => ({
       resources: [],
     }));
     assert.equal(await userIn(openShift), undefined);
   });
 
-  it("is no server that names one", async () => {
+  it("is not assumed if the pod sets runAsUser, which the Jobs then use", async () => {
     assert.equal(await userIn(new FakeKube(), { runAsUser: 7 }), 7);
   });
 });
 
-describe("Jobs and probe pods run where and as whom the server does", () => {
-  it("as its ServiceAccount, whose rights a cluster such as OpenShift gives a user by, and without its token (F59)", () => {
+describe("Jobs and probe pods", () => {
+  it("use the server's ServiceAccount, by which OpenShift assigns the user, but do not mount its token (F59)", () => {
     const set = { metadata: { name: "openbao" }, ...statefulSet(1) } as unknown as V1StatefulSet;
     set.spec!.template.spec!.serviceAccountName = "openbao";
     const job = buildJob(set, { name: "j", script: "keyProof.sh", timeoutSeconds: 1 });
@@ -124,7 +127,7 @@ describe("Jobs and probe pods run where and as whom the server does", () => {
       assert.deepEqual([spec.serviceAccountName, spec.automountServiceAccountToken], ["openbao", false]);
   });
 
-  it("a Job on the node that has the volume, by the node's name: its hostname label may say something else (I41)", () => {
+  it("select the volume's node by its name, because its hostname label may differ (I41)", () => {
     const job = buildJob(statefulSet(1) as unknown as V1StatefulSet, {
       ...{ name: "j", script: "keyProof.sh", timeoutSeconds: 1 },
       node: "ip-10-0-0-1.ec2.internal",
@@ -139,24 +142,34 @@ describe("Jobs and probe pods run where and as whom the server does", () => {
 describe("the token of a server's ServiceAccount (F59)", () => {
   const mount = { volumeMounts: [{ mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" }] };
   const CASES: [title: string, pod: object, server: object, token: string][] = [
-    ["is readable as the chart has it", { runAsUser: 100, fsGroup: 1000 }, mount, "readable"],
-    ["is root's where the pod runs as root", { runAsUser: 0 }, mount, "unreadable"],
-    ["is readable by the group of user openbao", { runAsUser: 0, fsGroup: 1000 }, mount, "readable"],
-    ["is not readable by another group", { runAsUser: 0, fsGroup: 2000 }, mount, "unreadable"],
+    ["is readable with the chart's defaults", { runAsUser: 100, fsGroup: 1000 }, mount, "readable"],
+    ["is unreadable if the pod starts as root and has no fsGroup", { runAsUser: 0 }, mount, "unreadable"],
     [
-      "is readable where the server stays root",
+      "is readable if the pod starts as root and fsGroup is the group of the user openbao",
+      { runAsUser: 0, fsGroup: 1000 },
+      mount,
+      "readable",
+    ],
+    [
+      "is unreadable if the pod starts as root and fsGroup is another group",
+      { runAsUser: 0, fsGroup: 2000 },
+      mount,
+      "unreadable",
+    ],
+    [
+      "is readable if the server keeps running as root",
       { runAsUser: 0 },
       { ...mount, env: [{ name: "BAO_SKIP_DROP_ROOT", value: "true" }] },
       "readable",
     ],
-    ["is not there without its mount", { runAsUser: 0 }, {}, "none"],
+    ["is absent if it is not mounted", { runAsUser: 0 }, {}, "none"],
   ];
   for (const [title, securityContext, server, token] of CASES)
     it(title, () => {
       assert.equal(serverToken({ securityContext, containers: [{ name: "openbao", ...server }] }), token);
     });
 
-  it("is everybody's where the containers run as different users", () => {
+  it("is readable if the pod's containers run as different users", () => {
     const sidecar = { name: "exporter", securityContext: { runAsUser: 65534 } };
     const pod = { securityContext: { runAsUser: 0 }, containers: [{ name: "openbao", ...mount }, sidecar] };
     assert.equal(serverToken(pod), "readable");

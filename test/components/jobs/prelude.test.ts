@@ -7,7 +7,9 @@ import { COPYING_BAO, JobScript } from "../../support/jobScript";
 import { needs } from "../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
-/** Stands in for a database of Raft that was never initialised: it has only the names of its buckets. */
+/**
+ * Stands in for a Raft database that was never initialised, and so contains only the names of its buckets.
+ */
 const EMPTY = "\0\0config\0\0data\0";
 
 const SCRIPTS = {
@@ -29,14 +31,14 @@ for (const [name, make] of Object.entries(SCRIPTS))
       return script;
     };
 
-    it("leaves the files of PebbleDB where they are, and takes none for an entry", () => {
+    it("leaves the files of PebbleDB in place, and does not count them as entries", () => {
       const script = make();
       for (const file of OPENBAO_2_7.pebbleDbFiles) script.put(file, file === "LOCK" ? "" : "pebble");
       assert.equal(script.succeeds(COPYING_BAO).result["entries"], name === "guard.sh" ? undefined : 5);
       assert.ok(OPENBAO_2_7.pebbleDbFiles.every((file) => script.has(file)));
     });
 
-    it("moves a Raft store that was never initialised aside, and goes on", () => {
+    it("moves a Raft store that was never initialised aside, and continues", () => {
       const script = withRaft(EMPTY, "conf\0logs");
       script.succeeds(COPYING_BAO);
       const aside = readdirSync(join(script.data, KEEP)).filter((one) => one.startsWith("empty-raft-"));
@@ -48,7 +50,7 @@ for (const [name, make] of Object.entries(SCRIPTS))
 
     for (const [where, store, log] of [
       ["its database", `${EMPTY}core/keyring`, ""],
-      ["its log alone", EMPTY, "core/keyring"],
+      ["only its log", EMPTY, "core/keyring"],
     ] as const)
       it(`refuses a Raft store with an entry in ${where} (F19)`, () => {
         const script = withRaft(store, log);

@@ -17,21 +17,21 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
   beforeEach(() => {
     script = new JobScript("rollbackAside.sh", { aside: "t1", role: "first", source: "unknown" });
     carry = new JobScript("carry.sh");
-    // Both work on one volume, one after the other.
+    // Both scripts work on the same volume.
     Object.assign(carry, { data: script.data });
   });
   afterEach(() => {
     others = [];
   });
 
-  /** Step set-aside's, on the same volume. */
+  /** Returns the script of step set-aside, on the same volume. */
   function setOldRaftAside(migration = "this-migration"): JobScript {
     const other = new JobScript("setOldRaftAside.sh", {}, { MIGRATION: migration });
     others.push(other);
     return Object.assign(other, { data: script.data });
   }
 
-  it("leaves the file storage alone at the root and deletes nothing of Raft (hazard F68)", () => {
+  it("leaves only the file storage at the volume's root, and moves Raft's files aside instead of deleting them (hazard F68)", () => {
     assert.equal(carry.run(COPYING_BAO).code, 0);
     script.succeeds(NO_BAO);
     assert.deepEqual(readdirSync(script.data).sort(), [".openbao-raft-migration", "core", "logical", "sys"]);
@@ -40,12 +40,12 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read(`${ASIDE}/raft/raft.db`), "log\n");
   });
 
-  it("proves that the file storage is what was carried over, by the manifest's digest", () => {
+  it("reports the same manifest digest as the copy to Raft if the file storage is unchanged", () => {
     const carried = carry.run(COPYING_BAO);
     assert.equal(script.run(NO_BAO).result["manifest"], carried.result["manifest"]);
   });
 
-  it("lets a later carry take the new writes over, and not the old store (hazard F68)", () => {
+  it("lets a later copy to Raft include the new writes, instead of reusing the old Raft store (hazard F68)", () => {
     carry.run(COPYING_BAO);
     script.put("vault.db", "a server has run here");
     script.run(NO_BAO);
@@ -55,7 +55,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read("vault.db"), "store\n");
   });
 
-  it("gives 0 when it runs twice, and moves nothing again", () => {
+  it("succeeds and moves nothing when it runs a second time", () => {
     carry.run(COPYING_BAO);
     script.run(NO_BAO);
     const second = script.run(NO_BAO);
@@ -63,7 +63,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read(`${ASIDE}/vault.db`), "store\n");
   });
 
-  it("goes on after a death between its renames (hazard F67)", () => {
+  it("completes its work if an earlier run was killed between its renames (hazard F67)", () => {
     carry.run(COPYING_BAO);
     script.put(`${ASIDE}/raft/raft.db`, script.read("raft/raft.db"));
     rmSync(join(script.data, "raft"), { recursive: true });
@@ -71,7 +71,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.has("vault.db") || script.has(".openbao-raft-migration/carried.sum"), false);
   });
 
-  it("keeps the first store where a server has started on none after a killed try (hazard F68)", () => {
+  it("keeps the first Raft store that it moved aside if a server has since created an empty one (hazard F68)", () => {
     carry.run(COPYING_BAO);
     assert.equal(script.run(NO_BAO).code, 0);
     for (const content of ["empty", "empty again"]) {
@@ -86,7 +86,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     );
   });
 
-  it("goes on where one started so, and the old server took writes after the carry (hazard F67)", () => {
+  it("succeeds if a server created an empty Raft store after a killed run, and the file storage has new writes (hazard F67)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_one", '{"Value":"bmV3"}');
@@ -96,7 +96,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read(`${ASIDE}/vault.db`), "store\n");
   });
 
-  it("keeps what the old server took after the carry, while none has run on the copy (hazard F68)", () => {
+  it("keeps the writes to the file storage after the copy if no server has run on Raft (hazard F68)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_one", '{"Value":"bmV3"}');
@@ -105,7 +105,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.has("vault.db"), false);
   });
 
-  it("goes on after a death between its renames where the old server took writes after the carry (hazard F67)", () => {
+  it("completes a run that was killed between its renames, even if the file storage has writes after the copy (hazard F67)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_one", '{"Value":"bmV3"}');
@@ -115,7 +115,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.deepEqual([script.has("raft"), script.read("logical/m1/_one")], [false, '{"Value":"bmV3"}']);
   });
 
-  it("refuses when both were written to since, and moves nothing (hazard F68)", () => {
+  it("fails and moves nothing if both the file storage and the Raft store were written to after the copy (hazard F68)", () => {
     carry.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_one", '{"Value":"bmV3"}');
@@ -131,13 +131,13 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.has("vault.db"), true);
   });
 
-  it("takes the lock of a killed migrate away, with which the server would not start (hazard F17)", () => {
+  it("moves aside the lock of a killed migrate, which would keep the server from starting (hazard F17)", () => {
     script.put("core/_migration", "{}");
     assert.equal(script.run(NO_BAO).code, 0);
     assert.deepEqual([script.has("core/_migration"), script.has(`${ASIDE}/_migration`)], [false, true]);
   });
 
-  it("leaves a volume that a later reseed takes, whose marks are not its own (hazard F68)", () => {
+  it("removes the marker files of a reseed, so that a later migration accepts the volume (hazard F68)", () => {
     const aside = setOldRaftAside();
     const later = setOldRaftAside("a-later-one");
     assert.equal(aside.run(NO_BAO).code, 0);
@@ -149,7 +149,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read("logical/m1/deep/_two"), '{"Value":"dHdv"}');
   });
 
-  it("refuses where the source was a Raft store, though older file storage lies beside it (hazard F67)", () => {
+  it("fails if the source used Raft, even though an older file storage is on the volume (hazard F67)", () => {
     const aside = setOldRaftAside();
     script.put("vault.db", "the source");
     assert.equal(aside.run(NO_BAO).code, 0);
@@ -159,7 +159,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
     assert.equal(script.read(".openbao-raft-migration/old-raft/vault.db"), "the source");
   });
 
-  it("puts aside what lay beside a source that was on file storage, such as the copy of a carry (hazard F67)", () => {
+  it("also moves aside an earlier Raft store that step set-aside had kept, if the source used file storage (hazard F67)", () => {
     const aside = setOldRaftAside();
     assert.equal(carry.run(COPYING_BAO).code, 0);
     assert.equal(aside.run(NO_BAO).code, 0);
@@ -177,7 +177,7 @@ needs("Linux").describe("rollbackAside.sh on the volume of openbao-0", () => {
 });
 
 needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
-  it("puts old Raft state aside, so that the node starts empty (hazard I33)", () => {
+  it("moves the old Raft files aside, so that the node starts empty (hazard I33)", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "follower" });
     rmSync(script.data, { recursive: true });
     script.put("vault.db", "old");
@@ -198,7 +198,7 @@ needs("Linux").describe("rollbackAside.sh on a follower's volume", () => {
 });
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
-  it("does not stop the way back: what a killed carry has left there goes first", () => {
+  it("does not stop the rollback, which first removes the partial store of a killed copy", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "first" });
     script.put(`${INCOMING}/vault.db`, "half");
     const full = `[ ! -e "$DATA/${INCOMING}" ] || exit 1; ${REAL} exec mkdir "$@"`;
@@ -206,7 +206,7 @@ needs("Linux").describe("a data volume that is full (hazard F33)", () => {
     assert.equal(script.has(INCOMING), false);
   });
 
-  it("is told by the way back where it has no room for a folder", () => {
+  it("is reported by the rollback if it cannot create a folder", () => {
     const script = new JobScript("rollbackAside.sh", { aside: "t1", role: "first" });
     assert.equal(script.run("exit 1", {}, { fakes: { mkdir: "exit 1" } }).code, 24);
   });

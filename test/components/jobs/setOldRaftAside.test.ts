@@ -25,7 +25,7 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
     script.put("node-id", "old");
   });
 
-  it("moves the Raft store aside, whole, and touches no file storage", () => {
+  it("moves the whole Raft store aside, and leaves the file storage unchanged", () => {
     const run = script.succeeds(NO_BAO);
     assert.equal(run.result["moved"], 3);
     assert.equal(script.read(`${OLD}/vault.db`), "the store");
@@ -34,13 +34,13 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
     assert.equal(script.read("core/_keyring"), '{"Value":"a2V5"}');
   });
 
-  it("gives the bytes of a store above 2 GiB, where %d of busybox's awk ends (hazard F33)", () => {
+  it("reports a size above 2 GiB correctly, although %d in busybox's awk overflows there (hazard F33)", () => {
     truncateSync(join(script.data, "raft/raft.db"), 3 * 1024 ** 3);
     const run = script.run(NO_BAO);
     assert.equal(run.result["bytes"], 3 * 1024 ** 3 + "the store".length + "old".length, run.output);
   });
 
-  it("leaves the fresh store alone when it runs again (hazard F1)", () => {
+  it("leaves the new store in place when it runs again (hazard F1)", () => {
     script.run(NO_BAO);
     script.put("vault.db", "fresh");
     script.succeeds(NO_BAO);
@@ -49,7 +49,7 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
   });
 
   for (const mark of ["", "another-migration 3\n"]) {
-    it(`takes a mark of ${mark === "" ? "no" : "another"} migration for none of its own: refused, nothing moves (F68)`, () => {
+    it(`fails and moves nothing if the marker file names ${mark === "" ? "no" : "another"} migration (F68)`, () => {
       script.put(FRESH, mark);
       const run = script.run(NO_BAO);
       assert.equal(run.code, 21, run.output);
@@ -58,7 +58,7 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
     });
   }
 
-  it("goes on after a death between two of its moves", () => {
+  it("completes its work if an earlier run was killed between two moves", () => {
     script.put(".openbao-raft-migration/setting-aside", "");
     script.put(`${OLD}/vault.db`, "the store");
     rmSync(join(script.data, "vault.db"));
@@ -67,7 +67,7 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
     assert.equal(script.read(`${OLD}/raft/raft.db`), "the log");
   });
 
-  it("names the parts that a server has made anew after such a death, and moves nothing (F68)", () => {
+  it("fails, names the files and moves nothing if a server has recreated files that a killed run had moved (F68)", () => {
     script.put(".openbao-raft-migration/setting-aside", "");
     for (const name of ["vault.db", "raft/raft.db"]) script.put(`${OLD}/${name}`, "old");
     const run = script.run(NO_BAO);
@@ -76,14 +76,14 @@ needs("Linux").describe("setOldRaftAside.sh", () => {
     assert.equal(script.read(`${OLD}/vault.db`), "old");
   });
 
-  it("refuses to mix in an old store of an earlier migration (hazard F19)", () => {
+  it("fails if the folder for the old store already has the store of an earlier migration (hazard F19)", () => {
     script.put(`${OLD}/vault.db`, "of last year");
     assert.equal(script.run(NO_BAO).code, 20);
     assert.equal(script.read("vault.db"), "the store");
     assert.equal(script.read(`${OLD}/vault.db`), "of last year");
   });
 
-  it("does nothing but note it where only file storage lies", () => {
+  it("succeeds and moves nothing if the volume has only file storage", () => {
     for (const name of ["vault.db", "raft", "node-id"]) rmSync(join(script.data, name), { recursive: true });
     const run = script.succeeds(NO_BAO);
     assert.equal(run.result["moved"], 0);
@@ -104,7 +104,7 @@ needs("Linux").describe("wipeFresh.sh", () => {
     return new JobScript("wipeFresh.sh", {}, { ...THIS, ASIDE });
   }
 
-  it("puts a store that may be somebody's aside, whole, and the next one beside it (F57)", () => {
+  it("moves a store of unknown origin aside instead of deleting it, each time into a separate folder (F57)", () => {
     script.put(FRESH, "this-migration 1\n");
     for (const folder of ["t1", "t2"]) {
       script.put("vault.db", `store ${folder}`);
@@ -122,7 +122,7 @@ needs("Linux").describe("wipeFresh.sh", () => {
     assert.equal(script.read(`${OLD}/vault.db`), "the store");
   });
 
-  it("takes this migration's own store away by its names, and nothing else", () => {
+  it("deletes the new store of this migration, and keeps the old Raft store and the file storage", () => {
     script.put(FRESH, "this-migration 1\n");
     script.succeeds(NO_BAO);
     assert.equal(script.has("vault.db") || script.has("raft"), false);
@@ -130,27 +130,27 @@ needs("Linux").describe("wipeFresh.sh", () => {
     assert.equal(script.read("core/_keyring"), '{"Value":"a2V5"}');
   });
 
-  it("refuses where nothing was set aside: that store may be the only one (hazard F19)", () => {
+  it("fails if there is no marker file of step set-aside, because the store may be the only one (hazard F19)", () => {
     assert.equal(script.run(NO_BAO).code, 20);
     assert.equal(script.read("vault.db"), "empty store");
   });
 
   for (const mark of ["", "another-migration 1\n"]) {
-    it(`refuses on a mark of ${mark === "" ? "no" : "another"} migration: that store may be the only one (F68)`, () => {
+    it(`fails if the marker file names ${mark === "" ? "no" : "another"} migration, because the store may be the only one (F68)`, () => {
       script.put(FRESH, mark);
       assert.equal(script.run(NO_BAO).code, 21);
       assert.equal(script.read("vault.db"), "empty store");
     });
   }
 
-  it("refuses when the old store was moved back by hand: that at the root is it (F19)", () => {
+  it("fails if the old store is no longer set aside, because somebody may have moved it back to the volume's root (F19)", () => {
     script.put(FRESH, "this-migration 1\n");
     rmSync(join(script.data, OLD), { recursive: true });
     assert.equal(script.run(NO_BAO).code, 22);
     assert.equal(script.read("vault.db"), "empty store");
   });
 
-  it("works on the mark that setOldRaftAside.sh makes, and where nothing was to be set aside, too", () => {
+  it("accepts the marker file of setOldRaftAside.sh, whether or not there was a store to set aside", () => {
     for (const old of [true, false]) {
       const first = new JobScript("setOldRaftAside.sh", {}, THIS);
       if (old) first.put("vault.db", "the store");
@@ -164,7 +164,7 @@ needs("Linux").describe("wipeFresh.sh", () => {
     }
   });
 
-  it("refuses while the old store is half moved", () => {
+  it("fails while the old store is only partly moved aside", () => {
     script.put(FRESH, "this-migration 1\n");
     script.put(".openbao-raft-migration/setting-aside", "");
     assert.equal(script.run(NO_BAO).code, 20);
@@ -172,7 +172,7 @@ needs("Linux").describe("wipeFresh.sh", () => {
   });
 });
 
-needs("Linux").describe("the mark on the volume is of one migration (F68)", () => {
+needs("Linux").describe("the marker file that ties a volume to one migration (F68)", () => {
   let empty: EmptyStoreFixture;
   beforeEach(async () => (empty = await new EmptyStoreFixture("restore").ready()));
 
@@ -180,7 +180,7 @@ needs("Linux").describe("the mark on the volume is of one migration (F68)", () =
     ["openbao-raft-set-aside", (ctx: AnyContext) => setAside.act(ctx)],
     ["openbao-raft-wipe-fresh", resetNewStore],
   ] as const) {
-    it(`Job ${name} is told the journal's id, and refuses a mark of another`, async () => {
+    it(`Job ${name} gets the journal's migration id, and its step fails if the marker file names another migration`, async () => {
       const id = (await empty.context.journal.run())?.id;
       empty.kube.onWrite(({ verb, path }) => {
         if (verb !== "create" || !path.endsWith("/jobs")) return;

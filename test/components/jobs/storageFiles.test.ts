@@ -173,7 +173,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       { cp: `[ "$1" = -al ] || PATH=/usr/bin:/bin exec cp "$@"; echo "cp: not supported" >&2; exit 1` },
     ],
   ] as const)
-    it(`gives the trial a copy of ${kind} that has the entries and nothing else`, () => {
+    it(`gives the trial a copy, made of ${kind}, that has the entries and nothing else`, () => {
       const seen = join(volume.dir, "seen");
       const bao = `[ -e ${seen} ] || (cd $DATA/${KEEP}/trial && find . ! -type d > ${seen})\n${STRICT_BAO}`;
       assert.equal(volume.job(TRIAL, bao, { fakes }).code, 0);
@@ -208,14 +208,14 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       );
     });
 
-  it("has the same places in the scripts and in the proof that every entry opens", () => {
+  it("agrees with the proof that every entry decrypts about which paths are OpenBao's own", () => {
     const isOutside = outsideOwnPlaces([]);
     const keys = (paths: readonly string[]) => paths.map((path) => path.replace(/(^|\/)_([^/]*)$/, "$1$2"));
     assert.deepEqual(keys(OWN.filter((path) => !path.includes("/m1/"))).filter(isOutside), []);
     assert.ok(keys([...OUTSIDE, ...IN_COPIES]).every(isOutside));
   });
 
-  it("keeps a write on Raft to an entry outside OpenBao's own places, and sets the earlier file aside", () => {
+  it("keeps, in a rollback, a write on Raft to an entry outside OpenBao's own folders, and sets the earlier file aside", () => {
     complete(CARRY);
     serveFromRaft({ "custom/core/_key": entry("on Raft") });
     complete(KEEP_WRITES);
@@ -225,14 +225,14 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
     );
   });
 
-  it("copies again if an entry outside OpenBao's own places was written after an unused copy", () => {
+  it("copies again if an entry outside OpenBao's own folders was written after a copy on which no server has run", () => {
     complete(CARRY);
     volume.put("custom/_late", FILE);
     complete(CARRY);
     assert.ok(listed("carried.manifest").includes("custom/_late"));
   });
 
-  describe("after release 1.4.0 has migrated the files of a copy as entries", () => {
+  describe("after release 1.4.0 has migrated a user's copy of the store as if its files were entries", () => {
     beforeEach(() => {
       complete(CARRY);
       const digest = (text: string): string => createHash("sha256").update(text).digest("hex");
@@ -241,24 +241,24 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       volume.put(`${KEEP}/carried.manifest`, [...lines, ...added].sort().join(""));
     });
 
-    it("does not take the shorter manifest for a write", () =>
+    it("does not mistake today's shorter manifest for a write to the file storage", () =>
       assert.equal(complete(CARRY)["superseded"], undefined));
 
     for (const [name, job] of Object.entries({ DISCARD_WRITES, KEEP_WRITES, CLEANUP }))
-      it(`leaves the copy as it is in the Job ${name}`, () => {
+      it(`leaves the user's copy unchanged in the Job ${name}`, () => {
         const before = usersFiles();
         serveFromRaft(filled(IN_COPIES, FILE));
         complete(job);
         assert.deepEqual(usersFiles(), before);
       });
 
-    it("rolls back although the user has deleted files outside OpenBao's own places", () => {
+    it("rolls back although the user has deleted files outside OpenBao's own folders", () => {
       serveFromRaft(filled(IN_COPIES, FILE));
       for (const path of ["before-upgrade", "core/_keyring.bak"]) rmSync(at(path), { recursive: true });
       assert.equal(complete(DISCARD_WRITES)["damagedEntries"], undefined);
     });
 
-    it("completes an exchange that was killed after it had moved whole folders aside", () => {
+    it("completes a rollback that was killed after it had moved whole folders aside", () => {
       const before = usersFiles();
       volume.write({
         [`${KEEP}/returning`]: "3\nbackups\ncore\nlogical\n",
@@ -296,7 +296,7 @@ needs("Linux").describe("the list of the files that only the first server has", 
     assert.deepEqual([code, result["otherFiles"]], [0, undefined]);
   });
 
-  it("has a folder with a rotated log, and an empty folder", () => {
+  it("includes a folder with a rotated log, and an empty folder", () => {
     audit.put("volume/today/audit.log.1", "text");
     mkdirSync(join(volume.data, 'a "b" \\'));
     assert.deepEqual(run().result["otherFiles"], {

@@ -11,11 +11,11 @@ const running = (name: string) => ({
   status: { phase: "Running" },
 });
 
-it("a trial opens the copy in its own pod, though one of a killed run is still there (hazard F1)", async () => {
+it("the trial migration connects to its own pod, and not to one that a killed run left behind (hazard F1)", async () => {
   const fixture = await new StepFixture("trial").rendered("file").provenKey();
   fixture.kube.put(`${JOBS}/${JOB}`, {}).put(`${PODS}/left`, running("left"));
   fixture.kube.onWrite(({ verb, path }) => {
-    // Its pod takes its time to end.
+    // The old Job's pod takes a while to terminate.
     if (verb === "remove" && path === `${JOBS}/${JOB}`)
       setTimeout(() => fixture.kube.drop(`${PODS}/left`).drop(`${PODS}/own`), 300);
     if (verb === "create" && path === JOBS) fixture.kube.put(`${PODS}/own`, running("own"));
@@ -24,7 +24,7 @@ it("a trial opens the copy in its own pod, though one of a killed run is still t
   const bao = (pod: string): OpenBao => {
     if (pod === "openbao-0") return fixture.context.bao(pod);
     asked.push(pod);
-    // The trial ends, with the words of its Job.
+    // The trial's Job fails with a message, which ends the trial.
     const job = fixture.kube.peek(`${JOBS}/${JOB}`);
     fixture.kube.put(`${JOBS}/${JOB}`, {
       ...job,

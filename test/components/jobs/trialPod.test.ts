@@ -45,8 +45,8 @@ function tried({ server, pod, labels, annotations = {} }: Server, more: Partial<
   return { metadata: metadata!, spec: spec!, step: spec!.containers[0]!, port: trialServerPort(set, trial) };
 }
 
-describe("the trial's pod is the server's pod (I11)", () => {
-  it("has the server's variables, mounts, account and mesh with any seal, and fields that nobody has foreseen", () => {
+describe("the trial's pod, which is built from the server's pod (I11)", () => {
+  it("keeps the server's variables, mounts, ServiceAccount token, mesh annotations and other pod fields", () => {
     const server = {
       env: [{ name: "SSL_CERT_FILE", value: "/ca/tls.crt" }],
       envFrom: [{ secretRef: { name: "cloud" } }],
@@ -67,14 +67,14 @@ describe("the trial's pod is the server's pod (I11)", () => {
     assert.deepEqual([metadata.labels!["team"], spec.automountServiceAccountToken], ["a", undefined]);
   });
 
-  it("lets plugins start: it has their settings, and writes where the server can", () => {
+  it("lets plugins start, because it has the server's plugin settings and a writable root file system", () => {
     const source = 'plugin_directory = "/plugins"\nplugin_auto_download = true\n';
     const options = { path: "/raft", nodeId: "a", address: "a:8201", maxEntryBytes: 1, rawStorage: false };
     assert.ok(trialConfig(source, options).includes(source));
     assert.equal(tried({}).step.securityContext!.readOnlyRootFilesystem, false);
   });
 
-  it("gives the server's name to who asks for the pod's, and the script's container for the server's", () => {
+  it("resolves variables for the pod's name to openbao-0, and those for the server's resources to the script's container", () => {
     const limit = (containerName: string) => ({
       resourceFieldRef: { containerName, resource: "limits.memory" },
     });
@@ -88,7 +88,7 @@ describe("the trial's pod is the server's pod (I11)", () => {
     ]);
   });
 
-  it("has no hook, probe, port or start script of the server, nor its size", () => {
+  it("has none of the server's hooks, probes, ports, arguments, or CPU and memory settings", () => {
     const exec = { exec: { command: ["unseal"] } };
     const server = {
       ...{ args: ["serve"], lifecycle: { postStart: exec }, livenessProbe: exec, readinessProbe: exec },
@@ -100,7 +100,7 @@ describe("the trial's pod is the server's pod (I11)", () => {
     assert.deepEqual(step.resources, { limits: { "example.com/tpm": "1" } });
   });
 
-  it("keeps the labels that NetworkPolicies go by, unless a Service or the server's anti-affinity does, too", () => {
+  it("keeps the labels that NetworkPolicies select, unless a Service or the server's anti-affinity would then match it", () => {
     const ofChart = (...given: Parameters<typeof tried>) =>
       Object.keys(SELECTOR).filter((name) => name in tried(...given).metadata.labels!);
     const [name = "", instance = ""] = Object.keys(SELECTOR);
@@ -117,7 +117,7 @@ describe("the trial's pod is the server's pod (I11)", () => {
     );
   });
 
-  it("has no annotation by which others scrape it, back it up, publish it or give it the server's address", () => {
+  it("drops the annotations that would get it scraped, backed up, published or given the server's IP address", () => {
     const annotations = Object.fromEntries(
       [
         ...["prometheus.io/scrape", "pre.hook.backup.velero.io/command", "cni.projectcalico.org/ipAddrs"],
@@ -128,7 +128,7 @@ describe("the trial's pod is the server's pod (I11)", () => {
     assert.ok(!Object.values(tried({ annotations }).metadata.annotations!).includes("theirs"));
   });
 
-  it("is on the node's network for an auto-unseal alone, at a port that the server does not have", () => {
+  it("keeps hostNetwork only for auto-unseal, and then listens on another port than the server", () => {
     const seen = [true, false].map((autoUnseal) => tried({ pod: { hostNetwork: true } }, { autoUnseal }));
     assert.deepEqual(
       seen.map(({ spec, port }) => [spec.hostNetwork, port]),
@@ -164,12 +164,12 @@ describe("the server's sidecars and init containers in the trial (I11)", () => {
   const running = ({ spec }: ReturnType<typeof tried>) =>
     names([...spec.initContainers!, ...spec.containers.slice(1)]);
 
-  it("are those that fill a folder of the server, and none that would unseal, back up or register", () => {
+  it("run only if they fill a volume that the server mounts, so those that unseal, back up or register do not", () => {
     const found = tried({ server, pod });
     assert.deepEqual([running(found), found.port], [["fetch", "server-step"], 8200]);
   });
 
-  it("are also those whose port or folder the seal names; the copy then hides from them at another port", () => {
+  it("also run if the seal uses their port or folder, and the test server then listens on another port", () => {
     const env = [{ name: "TRANSIT_ADDR", value: "http://localhost:8300" }];
     const config = 'seal "transit" { token = "file:///token/bao" }';
     const found = tried({ server: { ...server, env }, pod }, { autoUnseal: true, config });
@@ -177,7 +177,7 @@ describe("the server's sidecars and init containers in the trial (I11)", () => {
     assert.equal(found.spec.containers[1]!.ports, undefined);
   });
 
-  it("write to nothing that outlives the pod, even if the user names them", () => {
+  it("cannot write to any persistent volume or hostPath, even if the user lists them in the config", () => {
     const containers = names([...pod.initContainers, ...pod.containers]);
     const { spec } = tried({ server, pod }, { containers });
     const lasting = names(spec.volumes!.filter((one) => one.persistentVolumeClaim ?? one.hostPath));
@@ -207,7 +207,7 @@ describe("the server's sidecars and init containers in the trial (I11)", () => {
     assert.deepEqual(running(tried({ server: { volumeMounts }, pod }, { newServer: { prepared: [] } })), []);
   });
 
-  it("keep the user of the server's pod, which may be root, while the script does not", () => {
+  it("keep the user of the server's pod, even root, while the script runs as a non-root user", () => {
     const { spec } = tried({ server, pod });
     const users = [spec, spec.initContainers![0]!].map(({ securityContext: own }) => [
       own!.runAsUser,

@@ -6,7 +6,7 @@ import { needs } from "../../../support/needs";
 
 const KEEP = ".openbao-raft-migration";
 
-/** Which entries of the file storage carry.sh hashes itself. */
+/** A sha256sum that records which entries of the file storage carry.sh hashes. */
 const noted = `PATH=/usr/bin:/bin
 [ "$(pwd)" != $DATA ] || printf '%s\\n' "$@" >> $WORK/hashed
 sha256sum "$@"`;
@@ -26,14 +26,14 @@ needs("Linux").describe("carry.sh after stage backup", () => {
     const hashed = existsSync(log) ? readFileSync(log, "utf8").trim().split("\n").sort() : [];
     return { hashed, ...run.result };
   };
-  /** What it says where every entry is hashed after the stop. */
+  /** Returns the manifest's digest from a run that hashes every entry after the stop. */
   const digestAnew = () => {
     for (const name of ["carried", "backup.begun"]) rmSync(join(script.data, KEEP, name));
     for (const name of ["vault.db", "raft"]) rmSync(join(script.data, name), { recursive: true });
     return (script.run(COPYING_BAO).result as { manifest: string }).manifest;
   };
 
-  it("hashes after the stop only what was written since (hazard F23)", () => {
+  it("hashes only the entries that were written since the backup copy (hazard F23)", () => {
     script.put("logical/m1/_one", '{"Value":"bmV3"}');
     script.put("logical/m1/_late", '{"Value":"bGF0ZQ=="}');
     script.removeEntry("logical/m1/deep/_two");
@@ -43,7 +43,7 @@ needs("Linux").describe("carry.sh after stage backup", () => {
     assert.equal(result.manifest, digestAnew());
   });
 
-  it("hashes every entry where the copy's manifest does not say what the volume holds (hazard F18)", () => {
+  it("hashes every entry if the backup copy's manifest does not match the volume (hazard F18)", () => {
     const manifest = `${KEEP}/backup.manifest`;
     const [first = "", ...others] = script.read(manifest).split("\n");
     script.put(manifest, [first.replace(/^.{64}/, "0".repeat(64)), ...others].join("\n"));
@@ -52,7 +52,7 @@ needs("Linux").describe("carry.sh after stage backup", () => {
     assert.equal(result.manifest, digestAnew());
   });
 
-  it("misses an entry that is not on Raft, also one that came after the copy with an old time (hazard F18)", () => {
+  it("fails if Raft lacks an entry, even one that was added after the backup copy with an old timestamp (hazard F18)", () => {
     script.put("logical/m1/_put-back", '{"Value":"b2xk"}');
     utimesSync(join(script.data, "logical/m1/_put-back"), 1, 1);
     for (const lost of ["_one", "_put-back"]) {

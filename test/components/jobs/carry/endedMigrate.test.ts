@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { COPYING_BAO, JobScript } from "../../../support/jobScript";
 import { needs } from "../../../support/needs";
 
-/** A migrate that has its lock, and is ended when it has copied `percent` of the entries. */
+/**
+ * A `bao operator migrate` that takes its lock, copies `percent` of the entries, and then runs the command
+ * `end`.
+ */
 function endedAt(percent: number, end: string): string {
   return `
 mkdir -p $WORK/raft/raft
@@ -14,7 +17,7 @@ echo half > $WORK/raft/raft/raft.db
 ${end}`;
 }
 
-needs("Linux").describe("carry.sh when its migrate is ended in the middle", () => {
+needs("Linux").describe("carry.sh, when `bao operator migrate` is terminated during the copy", () => {
   let script: JobScript;
   beforeEach(() => {
     script = new JobScript("carry.sh");
@@ -22,11 +25,11 @@ needs("Linux").describe("carry.sh when its migrate is ended in the middle", () =
   });
 
   for (const [what, end] of [
-    ["SIGTERM, for which 2.5 gives 0 (F16)", "exit 0"],
-    ["SIGTERM, for which 2.6 gives 2 (F16)", "exit 2"],
+    ["SIGTERM, on which OpenBao 2.5 exits with 0 (F16)", "exit 0"],
+    ["SIGTERM, on which OpenBao 2.6 exits with 2 (F16)", "exit 2"],
     ["SIGKILL (F17)", "kill -9 $$"],
   ] as const)
-    it(`accepts no part of it, leaves no lock in the file storage, and carries all at the next try: ${what}`, () => {
+    it(`discards the partial copy, leaves no lock, and copies everything on the next run, after ${what}`, () => {
       for (const percent of [10, 50, 99]) {
         const ended = script.run(endedAt(percent, end));
         assert.deepEqual([ended.code, ended.result["copied"]], [30, percent], ended.output);

@@ -4,16 +4,16 @@ import { needs } from "../../../support/needs";
 
 const INCOMING = ".openbao-raft-migration/incoming";
 
-/** Ends as on a full disk, with a part of the file that it is to write. */
+/** A cp that writes part of the file and then fails, as on a full disk. */
 const HALF_CP = `case "$*" in *incoming/raft*) mkdir -p "$DATA/${INCOMING}/raft"; echo half > "$DATA/${INCOMING}/raft/raft.db"; exit 1 ;; esac
 ${REAL} exec cp "$@"`;
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
   for (const [what, fakes] of [
-    ["in the middle of the Raft store", { cp: HALF_CP }],
-    ["right after it, with no room for the marks", { df: df(1000) }],
+    ["while the Raft store is written", { cp: HALF_CP }],
+    ["after the Raft store is written, with no space left for the marker files", { df: df(1000) }],
   ] as const)
-    it(`${what}: the carry takes its half copy away, and says what is needed`, () => {
+    it(`makes carry.sh remove its partial copy and report the space needed, if it fills up ${what}`, () => {
       const script = new JobScript("carry.sh");
       const { code, result, output } = script.run(COPYING_BAO, {}, { fakes });
       assert.deepEqual([code, result["problem"]], [24, "no-space"], output);

@@ -18,7 +18,7 @@ needs("Linux").describe("carry.sh", () => {
   const promoted = () => script.has("vault.db");
   const incoming = () => script.has(".openbao-raft-migration/incoming");
 
-  it("puts the Raft store beside the fenced file storage, and says how many entries are proved", () => {
+  it("puts the Raft store beside the fenced file storage, and reports how many entries it verified", () => {
     const run = script.succeeds(COPYING_BAO);
     assert.equal(run.result["entries"], 5);
     assert.equal(run.result["copied"], 5);
@@ -27,7 +27,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.read("core/_migration"), FENCE);
   });
 
-  it("proves each of many entries, however long their list is (hazard F18)", () => {
+  it("verifies all entries of a store with 1,500 long names (hazard F18)", () => {
     for (let n = 0; n < 1500; n++)
       script.put(`logical/m1/${"long-name".repeat(16)}/_${n}`, `{"Value":"${n}"}`);
     const run = script.succeeds(COPYING_BAO);
@@ -51,13 +51,13 @@ needs("Linux").describe("carry.sh", () => {
     assert.deepEqual(second.result, first.result);
   });
 
-  it("promotes no store that the disk has refused to sync", () => {
+  it("does not install the Raft store if syncing it to the disk fails", () => {
     const sync = '[ $# -eq 0 ] || { echo "sync: error syncing: Input/output error" >&2; exit 1; }';
     assert.notEqual(script.run(COPYING_BAO, {}, { fakes: { sync } }).code, 0);
     assert.deepEqual([promoted(), script.has(".openbao-raft-migration/carried")], [false, false]);
   });
 
-  it("copies again if the store that waited for its last rename is damaged", () => {
+  it("copies again if an interrupted run left a damaged Raft store just before its last rename", () => {
     script.succeeds(COPYING_BAO);
     const store = script.read("vault.db");
     script.removeEntry("vault.db");
@@ -68,7 +68,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.read("vault.db").length, store.length);
   });
 
-  it("keeps an outdated Raft store on which a server has started during the new copy (hazard F68)", () => {
+  it("fails and keeps the outdated Raft store if a server writes to it during the new copy (hazard F68)", () => {
     script.succeeds(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_later", '{"Value":"eA=="}');
@@ -76,12 +76,12 @@ needs("Linux").describe("carry.sh", () => {
     assert.match(script.read("vault.db"), /written\n$/);
   });
 
-  it("prints no entry's name: the names of KV v1 secrets are plain", () => {
+  it("prints no entry's name, because the names of KV v1 secrets are not encrypted", () => {
     script.put("logical/m1/_canary-name", '{"Value":"eA=="}');
     assert.doesNotMatch(script.run(COPYING_BAO).output, /canary-name/);
   });
 
-  describe("where the trial has put the mount tables right", () => {
+  describe("after the trial migration has repaired the mount tables", () => {
     const OLD = ["core/_mounts", "core/_auth", "namespaces/n1/core/_mounts", "namespaces/n1/core/_auth"];
     const NEW = ["core/mounts/_m1", "namespaces/n1/core/mounts/_m2", "namespaces/n1/core/auth/_a1"];
     const KEEP = ".openbao-raft-migration";
@@ -93,7 +93,7 @@ needs("Linux").describe("carry.sh", () => {
       script.put(`${KEEP}/tables.replaced`, `${sums.trimEnd().split("\n").sort().join("\n")}\n`);
     });
 
-    it("carries those over in place of the store's own, and proves each", () => {
+    it("copies the repaired tables to Raft instead of the original ones, which stay in the file storage", () => {
       script.succeeds(`${COPYING_BAO}\n(cd $WORK/back && find . -type f) > $DATA/../carried`);
       const carried = readFileSync(join(script.dir, "carried"), "utf8");
       for (const path of NEW) assert.ok(carried.includes(`./${path}\n`), path);
@@ -101,14 +101,14 @@ needs("Linux").describe("carry.sh", () => {
       assert.equal(script.read("core/_mounts"), '{"Value":"core/_mounts"}');
     });
 
-    it("carries nothing where somebody has changed a mount since: the trial is made again", () => {
+    it("fails and installs no Raft store if a mount table has changed since the trial", () => {
       script.put("namespaces/n1/core/_mounts", '{"Value":"one more"}');
       assert.deepEqual(script.run(COPYING_BAO).code, 27);
       assert.equal(promoted(), false);
     });
   });
 
-  it("lets migrate read by the read-only mount alone: it deletes what it finds empty (hazard F20)", () => {
+  it("lets migrate read only through the read-only mount, because migrate deletes empty entries (hazard F20)", () => {
     script.put("logical/m1/_empty", "");
     cpSync(script.data, script.source, { recursive: true });
     const { code } = script.run(`find -L $WORK/view -type f -size 0 -exec rm '{}' +\n${COPYING_BAO}`);
@@ -117,13 +117,13 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.has("logical/m1/_empty"), true);
   });
 
-  it("refuses Raft state that it did not make (hazard F19)", () => {
+  it("refuses to overwrite a Raft store that it did not create (hazard F19)", () => {
     script.put("vault.db", "foreign");
     assert.equal(script.run(COPYING_BAO).code, 20);
     assert.equal(script.read("vault.db"), "foreign");
   });
 
-  it("starts anew after a death between its own two renames", () => {
+  it("copies again if an earlier run was killed between the two renames that install the Raft store", () => {
     script.put(".openbao-raft-migration/promoting", "");
     script.put("raft/raft.db", "half");
     script.succeeds(COPYING_BAO);
@@ -134,7 +134,7 @@ needs("Linux").describe("carry.sh", () => {
     ["zero-byte", "logical/m1/_empty"],
     [".temp", "logical/m1/_x.temp"],
   ] as const) {
-    it(`refuses a ${what} entry, which migrate drops without a word (hazard F20)`, () => {
+    it(`refuses a ${what} entry, which migrate would silently drop (hazard F20)`, () => {
       script.put(path, what === "zero-byte" ? "" : "{}");
       assert.equal(script.run(COPYING_BAO).code, 21);
       assert.equal(promoted(), false);
@@ -147,13 +147,13 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(promoted(), false);
   });
 
-  it("refuses a source with another migration's lock (hazard F17)", () => {
+  it("refuses a file storage that has the lock of another migration (hazard F17)", () => {
     script.put("core/_migration", '{"Value":"e30="}');
     assert.equal(script.run(COPYING_BAO).code, 23);
     assert.equal(promoted(), false);
   });
 
-  it("takes no exit status 0 for success when the words are missing (finding 1, hazard F16)", () => {
+  it("fails if migrate exits with 0 but does not print its success message (finding 1, hazard F16)", () => {
     const run = script.run(
       `${COPYING_BAO.replace('echo "Success! All of the keys have been migrated."', "exit 0")}`,
     );
@@ -161,7 +161,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(promoted(), false);
   });
 
-  it("takes no words of success for proof when an entry is missing (hazard F18)", () => {
+  it("fails and removes its copy if an entry is missing on Raft, although migrate reported success (hazard F18)", () => {
     const lossy = COPYING_BAO.replace("'{}' + ;;", "'{}' +; rm $WORK/back/logical/m1/_one ;;");
     const run = script.run(lossy);
     assert.equal(run.code, 32);
@@ -169,12 +169,12 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(incoming(), false, "its copy waits on the volume, which may have no room for the way back");
   });
 
-  it("takes no words of success for proof when an entry's bytes differ (hazard F18)", () => {
+  it("fails if an entry's bytes differ on Raft, although migrate reported success (hazard F18)", () => {
     const flipping = COPYING_BAO.replace("'{}' + ;;", "'{}' +; echo other > $WORK/back/logical/m1/_one ;;");
     assert.equal(script.run(flipping).code, 32);
   });
 
-  it("puts nothing into place that the volume gives back with other bytes (hazard F18)", () => {
+  it("does not install a Raft store that reads back from the volume with different bytes (hazard F18)", () => {
     const cp = 'PATH=/usr/bin:/bin; cp "$@"; case "$*" in *incoming/vault.db) echo x >> "$2" ;; esac';
     const run = script.run(COPYING_BAO, {}, { fakes: { cp } });
     assert.deepEqual([run.code, run.result["problem"]], [33, "copy-to-volume-differs"], run.output);
@@ -188,7 +188,7 @@ needs("Linux").describe("carry.sh", () => {
     ["read /scratch/view/logical/u/app/_canary-name: input/output error", "input/output error"],
     ["/scratch/view/logical/u/app/_canary-name: unexpected end of JSON input", "other"],
   ] as const)
-    it(`says why migrate failed, and not on which entry: ${why}`, () => {
+    it(`reports why migrate failed without naming the entry, for the cause "${why}"`, () => {
       const log = "echo 'copied key: path=logical/u/app/canary-name' >&2";
       const run = script.run(`${log}; echo 'Error migrating: error copying data: ${words}' >&2`);
       assert.equal(run.code, 30);
@@ -201,7 +201,7 @@ needs("Linux").describe("carry.sh", () => {
     ["unreadable entry", 100, { sha256sum: 'echo "sha256sum: $1: Input/output error" >&2; exit 1' }],
     ["other", 1_300_000, {}],
   ] as const)
-    it(`finds the cause by itself where migrate reports only that it was canceled: ${why}`, () => {
+    it(`determines the cause "${why}" itself if migrate reports only that it was canceled`, () => {
       script.put("logical/m1/_canary-name", `{"Value":"${"xxxx".repeat(fileBytes / 4)}"}`);
       const run = script.run(CANCELED, migrateConfigs("openbao", DEFAULT_MAX_ENTRY_BYTES), { fakes });
       assert.deepEqual([run.code, run.result["why"]], [30, why], run.output);
@@ -209,7 +209,7 @@ needs("Linux").describe("carry.sh", () => {
     });
 
   for (const words of ["context canceled", "put failed due to value being too large"])
-    it(`finds the cause if migrate logs more entries inside and after its error message: ${words}`, () => {
+    it(`finds an oversized entry as the cause if other log lines are mixed into migrate's error "${words}"`, () => {
       script.put("logical/m1/_large", `{"Value":"${"xxxx".repeat(350_000)}"}`);
       const copied = "echo '2027-01-04T04:30:00.123Z [INFO]  copied key: path=killed' >&2; ";
       const bao = `printf 'Error migrating: ${words}' >&2; ${copied.repeat(5)}echo >&2`;
@@ -217,7 +217,7 @@ needs("Linux").describe("carry.sh", () => {
       assert.deepEqual([run.code, run.result["why"]], [30, "too large"], run.output);
     });
 
-  it("keeps no copy of a file storage that somebody wrote to after it was hashed (hazard F22)", () => {
+  it("fails and discards its copy if the file storage was written to after it was hashed (hazard F22)", () => {
     const late = `case "$*" in *back.hcl*) ${HASHED}
       echo '{"Value":"bGF0ZQ=="}' > $DATA/logical/m1/_late ;; esac`;
     const run = script.run(`${COPYING_BAO}\n${late}`);
@@ -226,7 +226,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.run(COPYING_BAO).result["entries"], 6);
   });
 
-  it("takes no list that its full work folder cut short for a change (hazard F33)", () => {
+  it("reports a full work folder, and not a changed file storage, if the manifests differ while that folder is full (hazard F33)", () => {
     const df =
       'case "$*" in */work) free=9 ;; *) free=9999 ;; esac; echo Filesystem; echo "tmpfs 9 9 $free 1% /"';
     const late = `case "$*" in *back.hcl*) ${HASHED}; echo x > $DATA/logical/m1/_late ;; esac`;
@@ -234,23 +234,24 @@ needs("Linux").describe("carry.sh", () => {
     assert.deepEqual([run.code, run.result["why"]], [34, "no space left"], run.output);
   });
 
-  it("says that migrate was killed, as for memory, or that its work folder was full (hazard F33)", () => {
+  it("reports whether migrate was killed, for example for lack of memory, or its work folder was full (hazard F33)", () => {
     const killed = script.run("kill -9 $$");
     assert.deepEqual([killed.code, killed.result["why"]], [30, "killed"], killed.output);
     const df = 'echo Filesystem; echo "tmpfs 9 9 0 100% /scratch"';
-    // The log lies there, too, and has no room for the reason.
+    // The log is also in the work folder, so migrate cannot write the reason to it.
     const full = script.run("exit 2", {}, { fakes: { df } });
     assert.deepEqual([full.code, full.result["why"]], [30, "no space left"], full.output);
     const back = script.run(`case "$*" in *back.hcl*) kill -9 $$ ;; esac${COPYING_BAO}`);
     assert.deepEqual([back.code, back.result["why"]], [31, "killed"], back.output);
   });
 
-  it("has all of its marker on the disk before the name that counts (hazard F18)", () => {
+  it("syncs the marker files and the Raft store to the disk before it renames them into place (hazard F18)", () => {
     const noted = (name: string) => `echo ${name} "$@" >> $WORK/calls; PATH=/usr/bin:/bin; ${name} "$@"`;
     script.succeeds(COPYING_BAO, {}, { fakes: { sync: noted("sync"), mv: noted("mv") } });
     const calls = readFileSync(join(script.dir, "work/calls"), "utf8").trim().split("\n");
     const moved = (name: string) => calls.findIndex((call) => call.startsWith("mv") && call.endsWith(name));
-    // By name: a sync of everything would wait for what other pods of the node have written.
+    // Each file must be synced by name. A global sync would also wait for the writes of the node's other
+    // pods.
     const flushed = (name: string, before: number) =>
       calls.slice(0, before).some((call) => call.startsWith("sync") && call.split(" ").includes(keep + name));
     const keep = `${script.data}/.openbao-raft-migration/`;
@@ -260,7 +261,7 @@ needs("Linux").describe("carry.sh", () => {
       assert.ok(flushed(name, moved("/data/raft")), name);
   });
 
-  it("carries anew what the file storage has taken since, while no server has run on the copy (hazard F68)", () => {
+  it("copies again if the file storage has new writes and no server has run on the Raft store (hazard F68)", () => {
     script.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
@@ -269,7 +270,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.run(COPYING_BAO).result["manifest"], again.result["manifest"]);
   });
 
-  it("carries anew after a death between finding the copy old and removing it (hazard F68)", () => {
+  it("copies again if an earlier run was killed before it had removed the outdated Raft store (hazard F68)", () => {
     script.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
@@ -278,7 +279,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.run(COPYING_BAO).result["entries"], 6);
   });
 
-  it("refuses when both were written to since: each holds what the other lacks (hazard F68)", () => {
+  it("fails if both the file storage and the Raft store were written to after the copy (hazard F68)", () => {
     script.run(COPYING_BAO);
     script.removeEntry("core/_migration");
     script.put("logical/m1/_late", '{"Value":"bA=="}');
@@ -287,7 +288,7 @@ needs("Linux").describe("carry.sh", () => {
     assert.equal(script.read("vault.db"), "written by a server");
   });
 
-  it("refuses to carry again over a Raft store on which a server has run (hazard F68)", () => {
+  it("refuses to copy again over a Raft store on which a server has run (hazard F68)", () => {
     script.run(COPYING_BAO);
     script.put("vault.db", "written by a server");
     assert.equal(script.run(COPYING_BAO).code, 26);
@@ -298,7 +299,7 @@ needs("Linux").describe("fileCopy.sh", () => {
   let script: JobScript;
   beforeEach(() => (script = new JobScript("fileCopy.sh")));
 
-  it("leaves a checked copy beside the source, with the largest entry's size", () => {
+  it("makes a backup copy on the same volume, and reports the number of entries and the size of the largest", () => {
     script.put("logical/m1/_large", "x".repeat(5000));
     const run = script.succeeds("exit 1");
     assert.equal(run.result["entries"], 6);
@@ -309,28 +310,28 @@ needs("Linux").describe("fileCopy.sh", () => {
     );
   });
 
-  it("gives the bytes above 2 GiB, where %d of busybox's awk ends (hazard F33)", () => {
+  it("reports sizes above 2 GiB correctly, although %d in busybox's awk overflows there (hazard F33)", () => {
     const awk = 'PATH=/usr/bin:/bin; busybox awk "$@" || awk "$@"';
     const stat = '[ "$2" = %b ] || { echo 3221225472; echo 3221225473; }';
     const { result, output } = script.run("exit 1", {}, { fakes: { awk, stat } });
     assert.deepEqual([result["bytes"], result["largest"]], [6442450945, 3221225473], output);
   });
 
-  it("refuses a line break in a name, which carry.sh could not prove while the server is down (hazard F20)", () => {
+  it("refuses an entry with a line break in its name, which carry.sh could not verify later (hazard F20)", () => {
     script.put("logical/m1/line\nbreak/_one", "{}");
     const { code, result, output } = script.run("exit 1");
     assert.deepEqual([code, result["problem"]], [26, "line-break-in-name"]);
     assert.doesNotMatch(output, /break\//);
   });
 
-  it("refuses the lock of a killed migrate, with which the server would not start again (hazard F17)", () => {
+  it("fails on the lock of a killed migrate, which would keep the server from starting again (hazard F17)", () => {
     script.put("core/_migration", "{}");
     const { code, result } = script.run("exit 1");
     assert.deepEqual([code, result["problem"]], [21, "migration-lock"]);
   });
 
   for (const path of ["vault.db", "raft/raft.db"])
-    it(`refuses Raft state that nobody carried over, while the server serves: ${path} (hazard F19)`, () => {
+    it(`fails on a ${path} that this program did not create (hazard F19)`, () => {
       script.put(path, "foreign");
       const { code, result } = script.run("exit 1");
       assert.deepEqual([code, result["problem"]], [20, "foreign-raft-state"]);
@@ -340,7 +341,7 @@ needs("Linux").describe("fileCopy.sh", () => {
       assert.equal(script.run("exit 1").code, 0);
     });
 
-  it("counts damaged entries rather than passing them over (hazard F20)", () => {
+  it("counts empty entries and leftover .temp files (hazard F20)", () => {
     script.put("logical/m1/_empty", "");
     script.put("logical/m1/_x.temp", "{}");
     const { result } = script.run("exit 1");

@@ -34,12 +34,12 @@ for (const name of ["fileCopy.sh", "keyProof.sh", "carry.sh"] as const)
     }
     const entries = Object.fromEntries(ENTRIES.map((path) => [path, WHOLE]));
 
-    it("are entries like any other", () => {
+    it("are treated as ordinary entries if the files are complete and a user may have chosen the names", () => {
       const { code, result, output } = run(entries);
       assert.deepEqual([code, result["temp"] ?? 0], [0, 0], output);
       if (name !== "keyProof.sh") assert.equal(result["entries"], 5 + ENTRIES.length);
     });
 
-    it("are damage where they are cut short, lie beside the shorter name, or lie where the server alone gives names", () =>
+    it("count as damage if the file is truncated, is beside the same name without .temp, or is where only the server chooses names", () =>
       assert.equal(run({ ...entries, ...LEFTOVERS }).result["temp"], Object.keys(LEFTOVERS).length));
   });

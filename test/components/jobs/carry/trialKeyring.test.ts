@@ -10,7 +10,10 @@ const KEEP = ".openbao-raft-migration";
 const REWRITTEN = '{"Value":"bmV3"}';
 const WITNESSES = ["core/_mounts", "sys/expire/id/auth/people/login/a b/_h1"];
 
-/** A volume as the trial leaves it. Earlier releases listed no witnesses. */
+/**
+ * Returns a volume as the trial leaves it. Witnesses are entries whose unchanged bytes show that the store
+ * still has the trial's keys. Earlier releases listed none.
+ */
 function tried(witnesses: readonly string[] = []): JobScript {
   const script = new JobScript("carry.sh");
   script.put(`${KEEP}/raft-tls`, '{"Value":"dGxz"}');
@@ -26,8 +29,8 @@ function tried(witnesses: readonly string[] = []): JobScript {
   return script;
 }
 
-needs("Linux").describe("carry.sh with Raft's TLS keyring of the trial", () => {
-  it("puts it into the Raft store, and not into the file storage or its manifest", () => {
+needs("Linux").describe("carry.sh, with the Raft TLS keyring that the trial created", () => {
+  it("puts the TLS keyring into the Raft store, but not into the file storage or its manifest", () => {
     const script = tried();
     const { entries, copied, tables, keyrings } = script.succeeds(COPYING_BAO).result;
     assert.deepEqual([entries, copied, tables, keyrings], [5, 6, 0, 1]);
@@ -35,18 +38,18 @@ needs("Linux").describe("carry.sh with Raft's TLS keyring of the trial", () => {
     assert.ok(!script.has("core/raft") && !script.read(`${KEEP}/carried.manifest`).includes("raft"));
   });
 
-  it("proves it as every other entry", () => {
+  it("fails if the TLS keyring reads back from Raft with different bytes", () => {
     const changing = COPYING_BAO.replace("'{}' + ;;", "'{}' +; echo x > $WORK/back/core/raft/_tls ;;");
     assert.equal(tried().run(changing).code, 32);
   });
 
   for (const [why, path, text] of [
-    ["the store has other keys by now", "core/_keyring", '{"Value":"bmV3"}'],
-    ["it is damaged", `${KEEP}/raft-tls`, ""],
-    ["its sums were cut short", `${KEEP}/raft-tls.sum`, ""],
-    ["the store has one of its own", "core/raft/_tls", '{"Value":"b3du"}'],
+    ["the store's encryption keyring has changed since the trial", "core/_keyring", '{"Value":"bmV3"}'],
+    ["its file is damaged", `${KEEP}/raft-tls`, ""],
+    ["its checksum file is empty", `${KEEP}/raft-tls.sum`, ""],
+    ["the store already has one", "core/raft/_tls", '{"Value":"b3du"}'],
   ] as const)
-    it(`leaves it out if ${why}`, () => {
+    it(`does not copy the TLS keyring if ${why}`, () => {
       const script = tried();
       script.put(path, text);
       const { entries, copied, keyrings } = script.succeeds(COPYING_BAO).result;
@@ -62,12 +65,12 @@ needs("Linux").describe("carry.sh with Raft's TLS keyring of the trial", () => {
     const keyrings = () => script.succeeds(COPYING_BAO).result["keyrings"];
 
     for (const changed of WITNESSES)
-      it(`carries it if only the witness ${changed} has changed`, () => {
+      it(`copies the TLS keyring if, of the entries that the trial hashed, only ${changed} has changed`, () => {
         script.put(changed, REWRITTEN);
         assert.equal(keyrings(), 1);
       });
 
-    it("leaves it out if each witness has changed or is gone, and names none of them", () => {
+    it("does not copy the TLS keyring if every entry that the trial hashed has changed or is gone, and prints none of their names", () => {
       script.put(WITNESSES[0]!, REWRITTEN);
       script.removeEntry(WITNESSES[1]!);
       const { result, output } = script.succeeds(COPYING_BAO);
@@ -75,12 +78,12 @@ needs("Linux").describe("carry.sh with Raft's TLS keyring of the trial", () => {
       assert.doesNotMatch(output, /people/);
     });
 
-    it("leaves it out if it is not the keyring for which the witnesses were listed", () => {
+    it("does not copy a TLS keyring that differs from the one that the trial hashed", () => {
       script.put(`${KEEP}/raft-tls`, REWRITTEN);
       assert.equal(keyrings(), 0);
     });
 
-    it("leaves it out if the list ends within the first witness", () => {
+    it("does not copy the TLS keyring if the checksum file is truncated within the line of its first storage entry", () => {
       script.put(`${KEEP}/raft-tls.sum`, script.read(`${KEEP}/raft-tls.sum`).slice(0, 2 * 68 + 30));
       assert.equal(keyrings(), 0);
     });

@@ -9,14 +9,14 @@ const NAME = "openbao-raft-carry";
 const JOB = { name: NAME, script: "carry.sh", timeoutSeconds: 3600 };
 
 describe("a Job that somebody deletes while it runs (hazard F17)", () => {
-  /** Lets `deed` happen once the Job runs and is waited for. */
+  /** Calls `deed` once the Job has been created and the step waits for it. */
   function whileItRuns(fixture: StepFixture, deed: () => void): void {
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb === "create" && path === JOBS) setTimeout(deed, 20);
     });
   }
 
-  it("ends the step by name at once, and not when the copy's hour is over", async () => {
+  it("fails the step at once with an error that names the Job, without waiting for the timeout", async () => {
     const fixture = new StepFixture("carry");
     whileItRuns(fixture, () => fixture.kube.drop(`${JOBS}/${NAME}`));
     await assert.rejects(
@@ -27,7 +27,7 @@ describe("a Job that somebody deletes while it runs (hazard F17)", () => {
     );
   });
 
-  it("ends it as soon as the deletion is asked for: a finalizer may hold the object for long", async () => {
+  it("fails the step as soon as it has a deletionTimestamp, because a finalizer may keep it for a long time", async () => {
     const fixture = new StepFixture("carry");
     whileItRuns(fixture, () => {
       const job = fixture.kube.peek<{ metadata: object }>(`${JOBS}/${NAME}`)!;
@@ -37,7 +37,7 @@ describe("a Job that somebody deletes while it runs (hazard F17)", () => {
     await assert.rejects(runJob(fixture.context, JOB), /was deleted by somebody else while it ran/);
   });
 
-  it("takes the result of one that has ended, although it is being removed already", async () => {
+  it("still gives its result if it had completed before the deletion", async () => {
     const fixture = new StepFixture("carry");
     whileItRuns(fixture, () => {
       fixture.kube.put(`${JOBS}/${NAME}`, {
@@ -49,7 +49,7 @@ describe("a Job that somebody deletes while it runs (hazard F17)", () => {
     assert.deepEqual(await runJob(fixture.context, JOB), { exitCode: 0, facts: { entries: 3 } });
   });
 
-  it("has its pod waited for before the next one starts: two writers would share the volume (hazard F22)", async () => {
+  it("counts as removed only once its pod is gone, so that two pods never write to the volume (hazard F22)", async () => {
     const fixture = new StepFixture("carry");
     const pod = `${NS}/pods/openbao-raft-carry-x`;
     fixture.kube.put(pod, { metadata: { labels: { "job-name": NAME } }, status: { phase: "Running" } });

@@ -18,12 +18,12 @@ describe("the pod of a Job", () => {
   });
   const { metadata, spec } = job.spec!.template;
 
-  it("brings its script and files along: for a ConfigMap or Secret the kubelet may wait inside the outage (F23)", () => {
+  it("mounts no ConfigMap or Secret for its script and files, because the kubelet may delay those during the outage (F23)", () => {
     const volumes = spec!.volumes!.flatMap(({ name: _name, ...source }) => Object.keys(source));
     assert.deepEqual([...new Set(volumes)].sort(), ["downwardAPI", "emptyDir", "persistentVolumeClaim"]);
   });
 
-  it("lets the carry read its source by a mount that the kernel keeps from being written (F20)", () => {
+  it("has a second, read-only mount of the data volume, from which the copy to Raft reads (F20)", () => {
     const { volumeMounts } = buildJob(set, carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}))
       .spec!.template.spec!.containers[0]!;
     const ofData = volumeMounts!.filter(({ name }) => name === "data");
@@ -33,14 +33,14 @@ describe("the pod of a Job", () => {
     ]);
   });
 
-  it("gets no proxy of a service mesh, which would hold the volume when the script has ended (F37)", () => {
+  it("opts out of service mesh sidecars, which would keep the volume attached after the script has ended (F37)", () => {
     const { "sidecar.istio.io/inject": istio, "kuma.io/sidecar-injection": kuma } = metadata!.labels!;
     const { "linkerd.io/inject": linkerd, "consul.hashicorp.com/connect-inject": consul } =
       metadata!.annotations!;
     assert.deepEqual([istio, kuma, linkerd, consul], ["false", "disabled", "disabled", "false"]);
   });
 
-  it("is to a mesh as the server is where it may send an audit log to others, and only then", () => {
+  it("has the server's service mesh settings for the final snapshot, whose server may send audit records over the network", () => {
     const inMesh = structuredClone(set);
     const said = { "sidecar.istio.io/inject": "true" };
     inMesh.spec!.template.metadata = { labels: { ...said, component: "server" }, annotations: { ...said } };
@@ -52,13 +52,13 @@ describe("the pod of a Job", () => {
     assert.deepEqual([labels!["component"], labels!["kuma.io/sidecar-injection"]], [undefined, undefined]);
   });
 
-  it("asks Karpenter and the cluster autoscaler to leave it where it is (I41)", () => {
+  it("asks Karpenter and the cluster autoscaler not to evict it (I41)", () => {
     const { "karpenter.sh/do-not-disrupt": stays, "cluster-autoscaler.kubernetes.io/safe-to-evict": goes } =
       metadata!.annotations!;
     assert.deepEqual([stays, goes], ["true", "false"]);
   });
 
-  it("must run on the node of a server that has the volume, and only prefers that of one that is gone (F37)", async () => {
+  it("requires the node of the server's pod, and only prefers the last known node if that pod is gone (F37)", async () => {
     const { kube, context } = new StepFixture("file-copy").noPod();
     const placed = async () => {
       const made = (await startJob(context, fileCopyJob(context.input, "earlier"))) as V1Job;
@@ -78,7 +78,7 @@ describe("the pod of a Job", () => {
     assert.equal(tolerations!.at(-1)!.key, "node.kubernetes.io/unschedulable");
   });
 
-  it("has the resources of the config in each container, since a quota asks all for them (F59)", async () => {
+  it("has the configured jobResources in every container, because a quota requires them of all containers (F59)", async () => {
     const jobResources = { requests: { cpu: "100m" }, limits: { memory: "2Gi" } };
     const written = storedInput("carry", configOf({ jobResources, jobImage: "tools" }));
     const input = readStepInput({ [STEP_INPUT]: JSON.stringify(written) });
@@ -91,12 +91,12 @@ describe("the pod of a Job", () => {
     );
   });
 
-  it("waits for people four times as long as one server may take them", () => {
+  it("has four times the unseal timeout added to its time limit if key holders unseal the trial's server", () => {
     const bounds = { podTimeoutSeconds: 1, copyTimeoutSeconds: 10, unsealTimeoutSeconds: 60 };
     assert.equal(trialJob(bounds, { unsealMethod: "people" }).timeoutSeconds, 250);
   });
 
-  it("has what may hold a credential in a Secret alone, which goes with the Job", async () => {
+  it("gets files that may contain credentials only from a Secret, which the Job owns", async () => {
     const { kube, context } = new StepFixture("final-snapshot");
     const secretFiles = { "server.hcl": 'audit "http" { token = "canary" }' };
     await startJob(context, { name: "j", script: "finalSnapshot.sh", timeoutSeconds: 1, secretFiles });
@@ -107,7 +107,7 @@ describe("the pod of a Job", () => {
     assert.equal(secret.metadata!.ownerReferences![0]!.uid, made.metadata!.uid);
   });
 
-  it("takes its tools from the image that the config names, and bao from the server's", async () => {
+  it("runs in the configured jobImage, and gets bao from the server's image through an init container", async () => {
     const { kube, context } = new StepFixture("carry");
     kube.put(STATEFUL_SET, set as unknown as Record<string, unknown>);
     const input = { ...context.input, jobImage: "mirror/alpine:3" };
@@ -120,7 +120,7 @@ describe("the pod of a Job", () => {
     assert.deepEqual(spec!.initContainers, undefined);
   });
 
-  it("has each of them under its own name, as it is", () => {
+  it("mounts each script and file from an annotation, unchanged and under its own name", () => {
     const items = spec!.volumes!.find(({ name }) => name === "job")!.downwardAPI!.items!;
     const texts = items.map(({ path, fieldRef }) => {
       const key = /^metadata\.annotations\['(.*)'\]$/.exec(fieldRef!.fieldPath)![1]!;

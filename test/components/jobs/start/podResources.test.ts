@@ -51,7 +51,7 @@ describe("the resources of this program's containers (F59)", () => {
       assert.equal(await gateFindings(fixture, { jobResources, jobImage: "tools" }), "");
     });
 
-  it("are counted together with the followers in the first preview", async () => {
+  it("are added to those of the followers when the first preview checks the quota", async () => {
     const fixture = standaloneFixture();
     withQuota(ALL, fixture.kube).patch(`${NS}/resourcequotas/q`, {
       status: { used: { "limits.cpu": "11" } },
@@ -59,7 +59,7 @@ describe("the resources of this program's containers (F59)", () => {
     assert.equal((await gateRow(fixture, "verify-jobs-admitted")).found, "q: limits.cpu, 9 left, 10 needed");
   });
 
-  it("are small requests and the server's limits in a Job", async () => {
+  it("are small requests and the server's limits for a Job, if a quota requires both", async () => {
     const { kube, context } = new StepFixture("carry");
     withQuota(ALL, kube.put(STATEFUL_SET, statefulSet(1)));
     const job = (await startJob(context, { name: "j", script: "carry.sh", timeoutSeconds: 1 })) as V1Job;
@@ -75,13 +75,13 @@ describe("the resources of this program's containers (F59)", () => {
   it("have no limits in a Job if the quota requires only requests", async () =>
     assert.deepEqual((await chosen(withQuota(["requests.cpu"]))).job, { requests: SMALL }));
 
-  it("keep what is configured, and never have a request above its limit", async () =>
+  it("keep the configured values, and never have a request above its limit", async () =>
     assert.deepEqual(await chosen(withQuota(ALL), { requests: { memory: "3Gi" }, limits: { cpu: "5m" } }), {
       job: { requests: { cpu: "5m", memory: "3Gi" }, limits: { cpu: "5m", memory: "3Gi" } },
       probe: { requests: { cpu: "5m", memory: "32Mi" }, limits: { cpu: "5m", memory: "128Mi" } },
     }));
 
-  it("are all of jobResources in a probe if nothing less is admitted", async () => {
+  it("are the full jobResources for a probe pod if the quota admits nothing less", async () => {
     const configured = { limits: { "ephemeral-storage": "1Gi" } };
     assert.deepEqual((await chosen(withQuota(["limits.ephemeral-storage"]), configured)).probe, configured);
   });

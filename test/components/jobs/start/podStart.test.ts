@@ -70,13 +70,13 @@ describe("a pod of this program that does not start (F37, F59)", () => {
     await assert.rejects(runJob(fixture.with(SHORT), JOB), /ContainerCreating.*"list events"/);
   });
 
-  it("is reported if it is a test server", async () => {
+  it("is reported with its event if it is a test server", async () => {
     const ctx = jobsHang("FailedCreate").with(SHORT);
     await startJob(ctx, JOB);
     await assert.rejects(waitForTestServerPod(ctx, JOB.name), /FailedCreate: why/);
   });
 
-  it("is reported and removed if it would fill a new store", async () => {
+  it("is reported with its event, and its Job is removed, if it belongs to a reseed Job", async () => {
     const fixture = jobsHang("FailedMount", await pausedOnRaft("reseed-jobs").done("init"));
     fixture.kube.put(`${JOBS}/seed`, { spec: { template: { spec: { containers: [] } } } });
     const reseed = { jobs: [{ kind: "Job" as const, name: "seed", rebuilds: [] }], discard: [] };
@@ -87,7 +87,7 @@ describe("a pod of this program that does not start (F37, F59)", () => {
     assert.equal(fixture.kube.writesTo(`${JOBS}/openbao-reseed-0-seed`, "remove").length, 1);
   });
 
-  it("is reported if it is a probe", async () => {
+  it("is reported with its event if it is a network probe", async () => {
     const fixture = new StepFixture("network-probe");
     fixture.kube
       .put(STATEFUL_SET, statefulSet(1))
