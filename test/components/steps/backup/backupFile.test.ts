@@ -10,14 +10,14 @@ import { tempFolder } from "../../../support/tempFolder";
 describe("step backup-file", () => {
   const folder = tempFolder("backup");
 
-  it("says that it writes nothing once the data is on Raft", async () => {
+  it("writes no file, and says so, once the data is on Raft", async () => {
     const fixture = pausedOnRaft("backup-file");
     const { result } = await runPhases(backupFile, fixture.with({ backupFile: join(folder, "b") }));
     assert.deepEqual([result, readdirSync(folder)], ["already-done", []]);
     assert.match(fixture.said.join(), /no backup file is written/);
   });
 
-  it("is refused without a checked copy (hazard I18)", () =>
+  it("refuses to run before a verified backup copy exists (hazard I18)", () =>
     refuses(
       runPhases(backupFile, new StepFixture("backup-file").with({ backupFile: join(folder, "b") })),
       "F72",

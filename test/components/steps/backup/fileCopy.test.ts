@@ -9,7 +9,7 @@ import { notDone } from "../../../support/refuses";
 const running = () => new StepFixture("file-copy");
 
 describe("an entry that cannot be read (hazards I18, F20)", () => {
-  it("is told by step file-copy with what to do", () =>
+  it("makes step file-copy fail with the advice to check the files' owner and the disk", () =>
     assert.rejects(
       jobsEnd(new StepFixture("file-copy"), 25, { unreadable: 1 }).run(fileCopy),
       /cannot read.*Check their owner and the disk.*"unreadable":1.*\[F20\]$/,
@@ -20,27 +20,27 @@ describe("entries that migrate would drop (hazard F20)", () => {
   const copied = { entries: 5, bytes: 100, largest: 50, zeroByte: 0, temp: 0 };
 
   for (const damaged of [{ zeroByte: 1 }, { malformed: 1 }, { temp: 2 }])
-    it(`stop step file-copy while the server serves: ${JSON.stringify(damaged)}`, () =>
+    it(`make step file-copy fail before the server is stopped, if its Job reports ${JSON.stringify(damaged)}`, () =>
       notDone(fileCopy, jobsEnd(running(), 0, { ...copied, ...damaged }), /silently drop.*\[F20\]/));
 
-  it("are none in a whole file storage", async () => {
+  it("are not reported for an intact file storage, so step file-copy succeeds", async () => {
     const { result } = await jobsEnd(running(), 0, copied).run(fileCopy);
     assert.equal(result, "done");
   });
 });
 
-describe("exit status 0 of a Job is no result (F16)", () => {
-  it("file-copy: an empty copy is no backup", () =>
+describe("step file-copy, when its Job exits with 0 (F16)", () => {
+  it("fails if the backup copy has no entries", () =>
     notDone(fileCopy, jobsEnd(running(), 0, { entries: 0 }), /the backup copy is empty.*\[F83\]/));
 
-  it("file-copy: a Job that says nothing has copied nothing", () =>
+  it("fails if the Job reports no result", () =>
     notDone(fileCopy, jobsEnd(running(), 0), /exit status 0, but its script did not finish.*\[F16\]/));
 });
 
 describe("step file-copy, with files that are not storage entries", () => {
   const copied = { entries: 5, bytes: 100, largest: 50 };
 
-  it("names them, and adds no line for a volume without any", async () => {
+  it("lists those files, and prints no such line for a volume without any", async () => {
     const first = [
       { name: "old/", kind: "copy" },
       { name: "audit/", kind: "mixed" },
@@ -60,7 +60,7 @@ describe("step file-copy, with files that are not storage entries", () => {
     ["ReadWriteOnce", true],
     ["ReadWriteOncePod", false],
   ] as const)
-    it(`tells the Job the current audit logs, and ${mounted ? "mounts" : "does not mount"} an audit volume that is ${mode}`, async () => {
+    it(`passes the paths of the current audit logs to the Job, and ${mounted ? "mounts" : "does not mount"} an audit volume that is ${mode}`, async () => {
       const fixture = jobsEnd(running(), 0, copied);
       const set = structuredClone(fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!);
       set.spec!.volumeClaimTemplates = [{ metadata: { name: "audit" }, spec: { accessModes: [mode] } }];

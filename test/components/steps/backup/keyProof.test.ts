@@ -20,7 +20,7 @@ const JOB = `${JOBS}/openbao-raft-key-proof`;
 describe("step key-proof (hazard F24)", () => {
   const held = () => sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") });
 
-  it("proves the held key, and records a fingerprint and no key", async () => {
+  it("proves that the unseal key opens the store, and records its fingerprint but not the key", async () => {
     const fixture = new StepFixture("key-proof");
     provesKeys(fixture, held());
     const { result, observed } = await fixture.run(keyProof);
@@ -30,16 +30,16 @@ describe("step key-proof (hazard F24)", () => {
     assert.equal(fixture.kube.peek(JOB), undefined, "the Job's message goes with the Job");
   });
 
-  it("puts a long keyring together from slices", async () => {
+  it("assembles a long keyring from the results of several Jobs", async () => {
     const fixture = new StepFixture("key-proof");
     const count = provesKeys(fixture, held(), 200);
     await fixture.run(keyProof);
     assert.ok(count.seen > 2, `${count.seen} slices`);
-    // Of the first slice's Job, for the limit of an entry (hazard I13).
+    // The first slice's Job reports this size, from which the limit for an entry is derived (hazard I13).
     assert.equal((await fixture.context.journal.done("key-proof"))?.observed["largest"], 2_000_000);
   });
 
-  it("refuses a key of another store while the server still serves, and removes the Job", async () => {
+  it("refuses the key of another store before the server is stopped, and removes the Job", async () => {
     const fixture = new StepFixture("key-proof");
     provesKeys(fixture, sealedStore());
     const error = await refuses(fixture.run(keyProof), "F24");
@@ -52,7 +52,7 @@ describe("step key-proof (hazard F24)", () => {
     assert.equal(await fixture.context.journal.done("key-proof"), undefined);
   });
 
-  it("finds itself done with the proven key, and proves anew when the key was changed (hazard F26)", async () => {
+  it("is already done for a key that it has proven, and runs again if the key has changed (hazard F26)", async () => {
     const fixture = await new StepFixture("key-proof").provenKey();
     const count = provesKeys(fixture, held());
     assert.equal((await fixture.run(keyProof)).result, "already-done");
@@ -61,17 +61,17 @@ describe("step key-proof (hazard F24)", () => {
     assert.equal((await fixture.run(keyProof)).result, "done");
   });
 
-  it("proves the key once more before the stop: a rekey may lie between the stages", async () => {
+  it("proves the key again in stage cutover, because the store may have been rekeyed since stage backup", async () => {
     const fixture = await new StepFixture("key-proof-cutover").provenKey();
     const count = provesKeys(fixture, sealedStore());
     await assert.rejects(fixture.run(keyProof), /does not unseal this store/);
     assert.equal(count.seen, 1);
   });
 
-  it("stops when the entries change while they are read, after three tries", async () => {
+  it("fails if the keyring changes during each of three attempts to read it", async () => {
     const fixture = new StepFixture("key-proof");
     provesKeys(fixture, sealedStore());
-    // Each Job's message has another digest than the one before.
+    // Each Job reports a different digest than the previous one.
     let turn = 0;
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb !== "create" || path !== JOBS) return;
@@ -80,7 +80,7 @@ describe("step key-proof (hazard F24)", () => {
     await assert.rejects(fixture.run(keyProof), /changed its keyring during each of three reads/);
   });
 
-  it("gets the time of a copy only for the first slice, for which it reads every entry (hazard F20)", () => {
+  it("uses the copy timeout only for the Job of the first slice, which reads every entry (hazard F20)", () => {
     const jobs = [0, 3000].map((offset) =>
       keyProofJob({ podTimeoutSeconds: 300, copyTimeoutSeconds: 3600 }, offset),
     );
@@ -90,7 +90,7 @@ describe("step key-proof (hazard F24)", () => {
     );
   });
 
-  it("mounts the data read-only, without the rights of the server", () => {
+  it("mounts the data volume read-only, and does not mount the ServiceAccount token", () => {
     const fixture = new StepFixture("key-proof");
     const set = fixture.kube.peek(STATEFUL_SET)!;
     const spec = buildJob(set as never, {
@@ -113,7 +113,7 @@ describe("step key-proof (hazard F24)", () => {
       return { ...fixture.context, keys: () => readKeySecret(fixture.kube, "openbao", input.keySecret) };
     }
 
-    it("lies beside it once the key is proven, and puts back what Git's placeholder has taken (devantler-tech/platform#1979)", async () => {
+    it("is created as an immutable Secret once the key is proven, and restores keys that a placeholder overwrote (devantler-tech/platform#1979)", async () => {
       const fixture = new StepFixture("key-proof");
       provesKeys(fixture, held());
       const ctx = withSecret(fixture);
@@ -132,7 +132,7 @@ describe("step key-proof (hazard F24)", () => {
       await provenKey(ctx);
     });
 
-    it("stays when the release is uninstalled with the key Secret: it is no object of Helm's or Flux's (F54)", async () => {
+    it("has no label, annotation or owner of Helm or Flux, so that it survives an uninstall of the release (F54)", async () => {
       const fixture = new StepFixture("key-proof");
       provesKeys(fixture, held());
       const ctx = withSecret(fixture);
@@ -148,7 +148,7 @@ describe("step key-proof (hazard F24)", () => {
       assert.doesNotMatch(JSON.stringify(metadata), /helm|flux|owner/i);
     });
 
-    it("is of no other keys than the proven ones: a Secret that was written meanwhile stops the step", async () => {
+    it("is not made, and the step fails, if the key Secret changes while its key is being tested", async () => {
       const fixture = new StepFixture("key-proof");
       provesKeys(fixture, held());
       const ctx = withSecret(fixture);

@@ -44,7 +44,7 @@ interface Installation {
   readonly pod?: Partial<V1PodSpec>;
   /** Matches the tests that fail in the Job. @default none */
   readonly lacks?: RegExp;
-  /** The servers on which the mount shelf/ is dead. @default none */
+  /** The servers on which the mount shelf/ does not load. @default none */
   readonly deadOn?: readonly string[];
   /** What the mount answers there. @default that its plugin is missing */
   readonly failure?: OpenBaoReply;
@@ -135,7 +135,7 @@ describe("the trial migration and the audit devices (I52)", () => {
   });
 
   for (const path of ["STDOUT", "discard", "/dev/stdout", "/openbao/data/a.log", "/openbao/audit/new/a.log"])
-    it(`has nothing to test or to say for ${path}`, async () => {
+    it(`tests nothing and prints no warning for the file_path ${path}`, async () => {
       const { run, jobs, said } = await installed({ api: auditing(path), lacks: /./ });
       assert.deepEqual([(await run()).needs, testsOf(jobs[0]!)], [undefined, []]);
       assert.doesNotMatch(said(), /I52/);
@@ -150,13 +150,13 @@ describe("the trial migration and the audit devices (I52)", () => {
   });
 
   for (const input of [{ replicas: 1 }, { ownFilesWaived: true }])
-    it(`leaves the first server its own volumes with ${JSON.stringify(input)}`, async () => {
+    it(`does not imitate a new server with empty volumes if the input is ${JSON.stringify(input)}`, async () => {
       const { run, jobs } = await installed({ api: auditing("/openbao/data/trail/a.log"), lacks: /./ });
       await run(input);
       assert.equal(imitatesNewServer(jobs[0]), false);
     });
 
-  it("leaves the test server the data volume if the seal's key is there", async () => {
+  it("does not imitate a new server with empty volumes if the seal's key is on the data volume", async () => {
     const { run, jobs } = await installed({
       config: 'seal "static" { current_key = "file:///openbao/data/key" }',
     });
@@ -182,7 +182,7 @@ describe("the trial migration and the audit devices (I52)", () => {
     ],
   };
   for (const [what, [installation, why]] of Object.entries(NOT_PROVEN))
-    it(`warns that a log is not proven in ${what}`, async () => {
+    it(`warns that it could not test an audit log in ${what}`, async () => {
       const { run, said } = await installed({ api: auditing("/plugins/trail/a.log"), ...installation });
       assert.equal((await run()).needsNotProven, 1);
       assert.match(said(), /not proven .* needs \/plugins\/trail\/a\.log/);
@@ -194,7 +194,7 @@ describe("the trial migration and the plugins (I52)", () => {
   const COPIED = { api: plugin(), config: 'plugin_directory = "/plugins"', deadOn: ["trial"] };
   const FETCH = { name: "fetch", command: ["wget"], volumeMounts: [PLUGINS] };
 
-  it("refuses a mount that is dead only on the test server, and names its plugin and plugin_directory", async () => {
+  it("refuses a mount that fails to load only on the test server, and names its plugin and plugin_directory", async () => {
     const { run } = await installed(COPIED);
     const words = /mount shelf\/ \(plugin shelf\) does not load from plugin_directory \/plugins/;
     const [init] = valuesOf(await refuses(run(), "I52", words, / cp .*openbao-0:\/plugins\/shelf/))[
@@ -211,13 +211,13 @@ describe("the trial migration and the plugins (I52)", () => {
   });
 
   for (const deadOn of [[], ["trial", "openbao-0"]])
-    it(`passes without a word if the mount is dead on ${deadOn.length} servers`, async () => {
+    it(`passes without a warning if the plugin's mount fails to load on ${deadOn.length} of the two servers, test and live`, async () => {
       const { run, said } = await installed({ ...COPIED, deadOn });
       await run();
       assert.doesNotMatch(said(), /I52/);
     });
 
-  it("runs the init container of the data volume on an empty one, and refuses if it only makes the folder", async () => {
+  it("runs the data volume's init container on an empty volume, and refuses if it creates the folder but not the plugin", async () => {
     const { run, jobs } = await installed({
       ...COPIED,
       config: 'plugin_directory = "/openbao/data/plugins"',
@@ -259,7 +259,7 @@ describe("the trial migration and the plugins (I52)", () => {
     assert.doesNotMatch(atob(secret["start-1.hcl"]!), /plugin_auto_download/);
   });
 
-  it("only warns with jobImage, which lacks the files of the server's image", async () => {
+  it("only warns about a missing plugin if jobImage is set, because that image lacks the files of the server's image", async () => {
     assert.equal((await (await installed(COPIED)).run({ jobImage: "tools" })).needsNotProven, 1);
   });
 });
@@ -270,7 +270,7 @@ describe("the trial migration and the files of database connections (I52)", () =
     "host=db%20password=/hunter2%20sslrootcert='/openbao/data/ca.pem'",
   ];
   for (const url of URLS)
-    it(`refuses a file that only the first data volume has, and shows nothing else of ${url.slice(0, 10)}`, async () => {
+    it(`refuses a CA file that only the first data volume has, and does not reveal the password in the connection string ${url.slice(0, 10)}`, async () => {
       const { run, jobs } = await installed({ api: database(url), lacks: /\/openbao\/data\// });
       const refused = await refuses(
         run(),
@@ -309,17 +309,17 @@ describe("a trial that key holders have unsealed (I52)", () => {
     return found;
   }
 
-  it("counts at the cutover while the server needs the same files", async () => {
+  it("is reused at the cutover if the server still needs the same files", async () => {
     assert.equal((await (await afterTrial(auditing("/tmp/a.log"))).run(CUTOVER)).reused, true);
   });
 
-  it("does not cover an audit device that was enabled afterwards", async () => {
+  it("does not cover an audit device that was enabled afterwards, so the cutover refuses that device's missing folder", async () => {
     const { content, run } = await afterTrial(auditing("/tmp/a.log"));
     Object.assign(content.more!, auditing("/late/a.log"));
     await refuses(run(CUTOVER), "I52", /\/late\/a\.log.*Roll back first/s);
   });
 
-  it("is repeated if an earlier release ran it, which tested no file", async () => {
+  it("is repeated if it was run by an earlier release, which tested no files", async () => {
     const { run } = await afterTrial(auditing("/tmp/a.log"), { needs: undefined });
     assert.equal((await run(CUTOVER)).reused, undefined);
   });

@@ -7,7 +7,7 @@ import { StepFixture } from "../../../support/fixtures/stepContext";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { refuses } from "../../../support/refuses";
 
-describe("a reseed gives up nothing that nobody has named (I48)", () => {
+describe("step reseed-check (I48)", () => {
   async function inventoried(): Promise<StepFixture> {
     const one = new StepFixture("reseed-check");
     const hmacKey = Buffer.alloc(32);
@@ -17,7 +17,7 @@ describe("a reseed gives up nothing that nobody has named (I48)", () => {
     return one;
   }
 
-  it("refuses, names mounts with counts, and no entry's name", async () => {
+  it("refuses if mounts are neither rebuilt nor discarded, and lists them with counts but without the names of secrets", async () => {
     const one = await inventoried();
     const context = one.on("reseed", { reseed: { jobs: [], discard: ["old/"] } });
     const error = await refuses(runPhases(reseedCheck, context), "I48");
@@ -25,7 +25,7 @@ describe("a reseed gives up nothing that nobody has named (I48)", () => {
     assert.doesNotMatch(error.message, /app/);
   });
 
-  it("lets it pass when each path is made anew or given up by name", async () => {
+  it("passes if every path is either rebuilt by a Job or listed as discarded", async () => {
     const one = await inventoried();
     const jobs = [{ kind: "CronJob" as const, name: "vault-config", rebuilds: ["secret/", "sys/"] }];
     const context = one.on("reseed", { reseed: { jobs, discard: ["old/", "transit/", "cloud/"] } });
@@ -33,7 +33,7 @@ describe("a reseed gives up nothing that nobody has named (I48)", () => {
     assert.equal(observed["uncovered"], 0);
   });
 
-  it("refuses for a mount whose content no reader here knows: making the mount anew does not fill it", async () => {
+  it("refuses an unlisted mount whose content this program cannot read", async () => {
     const one = await inventoried();
     const context = one.on("reseed", { reseed: { jobs: [], discard: ["secret", "sys", "old", "transit"] } });
     await assert.rejects(runPhases(reseedCheck, context), /cloud\/ \(unread, 1\).*\[I48\]/);

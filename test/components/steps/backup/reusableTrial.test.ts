@@ -26,7 +26,7 @@ async function counts(given: Case): Promise<boolean> {
   const { now } = Date;
   Date.now = () => now() + minutesLater * 60_000;
   try {
-    // A step that has reused the trial does not make it younger.
+    // Reusing the trial does not reset its age.
     await fixture.done("trial-cutover", { ...STORE, setup: "a", ...trial, reused: true });
     await fixture.done("key-proof-cutover", { ...STORE, ...proof });
     return (
@@ -39,31 +39,31 @@ async function counts(given: Case): Promise<boolean> {
 
 describe("the last trial (F23)", () => {
   const COUNTS: Record<string, Case> = {
-    "on the same small store within an hour": { minutesLater: 59 },
-    "on a large store within an hour": { entries: 10_001, bytes: 33 * 1024 ** 2 },
-    "with key holders at any age and size": { ...PEOPLE, minutesLater: 6000, entries: 100_000 },
-    "with key holders if an earlier release ran it": {
+    "for the same small store within an hour": { minutesLater: 59 },
+    "for a large store within an hour": { entries: 10_001, bytes: 33 * 1024 ** 2 },
+    "at any age and store size if key holders unseal": { ...PEOPLE, minutesLater: 6000, entries: 100_000 },
+    "if key holders unseal, even though an earlier release ran it": {
       ...PEOPLE,
       trial: { opener: "people", setup: undefined },
     },
-    "with key holders once the values for Raft are applied": { ...PEOPLE, setup: undefined },
+    "if key holders unseal and the values for Raft are already applied": { ...PEOPLE, setup: undefined },
   };
   const REPEATED: Record<string, Case> = {
-    "a new root key": { proof: { store: "other" } },
-    "a rotated keyring": { trial: { terms: 1 }, proof: { terms: 2 } },
-    "another mount or namespace": { proof: { mounts: "other" } },
-    "another version": { proof: { version: "2.6.2" } },
-    "another config": { setup: "b" },
-    "another config, with key holders": { ...PEOPLE, setup: "b" },
-    "another unseal method": { proof: { opener: "people" }, unseal: "people" },
-    "auto-unseal": { trial: { opener: "itself" }, proof: { opener: "itself" } },
-    "an earlier release's entry": { trial: { store: undefined, version: undefined, setup: undefined } },
-    "more than an hour": { minutesLater: 61 },
+    "the root key has changed": { proof: { store: "other" } },
+    "the keyring was rotated": { trial: { terms: 1 }, proof: { terms: 2 } },
+    "the mounts or namespaces have changed": { proof: { mounts: "other" } },
+    "the OpenBao version has changed": { proof: { version: "2.6.2" } },
+    "the config has changed": { setup: "b" },
+    "the config has changed, even though key holders unseal": { ...PEOPLE, setup: "b" },
+    "the unseal method has changed": { proof: { opener: "people" }, unseal: "people" },
+    "the server uses auto-unseal": { trial: { opener: "itself" }, proof: { opener: "itself" } },
+    "an earlier release recorded it": { trial: { store: undefined, version: undefined, setup: undefined } },
+    "it is more than an hour old": { minutesLater: 61 },
   };
   for (const [when, given] of Object.entries(COUNTS))
-    it(`counts ${when}`, async () => assert.equal(await counts(given), true));
+    it(`is reused ${when}`, async () => assert.equal(await counts(given), true));
   for (const [why, given] of Object.entries(REPEATED))
-    it(`is repeated because of ${why}`, async () => assert.equal(await counts(given), false));
+    it(`is repeated if ${why}`, async () => assert.equal(await counts(given), false));
 });
 
 describe("setupDigest", () => {

@@ -14,14 +14,14 @@ import { tempFolder } from "../../../support/tempFolder";
 import { prints } from "../../../support/printed";
 import { concealedKeys } from "../../../support/fixtures/concealedKeys";
 
-/** @param taken when, in milliseconds since 1970 */
+/** Writes a snapshot that was taken at `taken`, in milliseconds since 1970. */
 function writeSnapshot(file: string, taken: number): void {
   const parts = snapshotParts();
   for (const member of parts.members) member.modified = Math.floor(taken / 1000);
   writeFileSync(file, packed(parts));
 }
 
-describe("step snapshot of a file at hand that gives way to a newer one (F30)", () => {
+describe("step snapshot, when the user replaces the given snapshot file with a newer one (F30)", () => {
   let folder = "";
   let fixture: StepFixture;
   beforeEach(() => {
@@ -29,7 +29,7 @@ describe("step snapshot of a file at hand that gives way to a newer one (F30)", 
     fixture = new StepFixture("snapshot").onRaft();
   });
 
-  /** Lays a snapshot of its own content there, and runs the step with a config that names it. */
+  /** Writes a snapshot with unique content under this name, and runs the step with a config that names it. */
   function run(name: string) {
     const file = join(folder, name);
     writeSnapshot(file, Date.now());
@@ -40,7 +40,7 @@ describe("step snapshot of a file at hand that gives way to a newer one (F30)", 
   }
 
   for (const next of ["newer.snap", "first.snap"])
-    it(`reads the newer one at ${next}: what is restored is what the config names`, async () => {
+    it(`reads and records the newer snapshot that the config names as ${next}`, async () => {
       const first = await run("first.snap");
       const newer = await run(next);
       assert.equal(newer.result, "done");
@@ -51,7 +51,7 @@ describe("step snapshot of a file at hand that gives way to a newer one (F30)", 
     });
 });
 
-describe("step snapshot of a source, and a file that lies at its place already (F30)", () => {
+describe("an existing file at the path where step snapshot would save the source's snapshot (F30)", () => {
   let folder = "";
   let file = "";
   let fixture: StepFixture;
@@ -73,7 +73,7 @@ describe("step snapshot of a source, and a file that lies at its place already (
     const peer = { node_id: "openbao-0", address: "openbao-0:8201", leader: true, voter: true };
     fixture.servers["openbao-0"]!.peers = [peer];
   };
-  /** A run of this step noted that it acts, and died. */
+  /** Records that a run began this step and was then killed. */
   const acted = () => fixture.wrote("snapshot", "act", { file, clock: new Date().toISOString() });
   const written = (secondsAgo: number) => {
     const at = Date.now() / 1000 - secondsAgo;
@@ -85,33 +85,33 @@ describe("step snapshot of a source, and a file that lies at its place already (
   }
 
   it(
-    "is refused though it is whole, recent and opened by the stored key: no run of this step wrote it",
+    "is refused if no run of this step wrote it, even though it is intact, recent and matches the stored key",
     refused,
   );
 
-  it("is refused when it is older than the last run of this step", async () => {
+  it("is refused if it is older than the last run of this step", async () => {
     written(60);
     await acted();
     await refused();
   });
 
-  it("is taken when a run wrote it and was killed before it could say so, and again when that run was killed, too", async () => {
+  it("is accepted if a run wrote it and was killed before recording that, even after a second interrupted run", async () => {
     await acted();
     written(0);
-    // The server does not say who its peers are: this run ends before its note, too.
+    // The server does not report its peers, so this run also fails before it records its result.
     await assert.rejects(run(), /Raft configuration/);
     written(60);
     peers();
     assert.equal((await run()).result, "done");
   });
 
-  it("is refused when a restore from a file has read it: it is no snapshot of this source", async () => {
+  it("is refused if an earlier run only read it for a restore from a file", async () => {
     await fixture.wrote("snapshot", "act", { file, from: "file", clock: new Date().toISOString() });
     await fixture.done("snapshot", { file });
     await refused();
   });
 
-  it("stays where the source was rekeyed since: its old key is not asked back over the new one (F26)", async () => {
+  it("is refused after a rekey of the source, with the advice to move the file away and leave the key Secret unchanged (F26)", async () => {
     await acted();
     written(0);
     peers();
@@ -122,7 +122,7 @@ describe("step snapshot of a source, and a file that lies at its place already (
     );
   });
 
-  it("is taken so, too, where the journal is ahead of this machine's clock (F60)", async () => {
+  it("is accepted from a killed run even if the journal's times are ahead of this machine's clock (F60)", async () => {
     const time = new Date(Date.now() + 600_000).toISOString();
     const ahead = { time, holder: "another", step: "inventory-backup", beat: "done", observed: {} };
     fixture.kube.put(`/api/v1/namespaces/openbao/configmaps/${JOURNAL_NAME}`, {
@@ -134,15 +134,15 @@ describe("step snapshot of a source, and a file that lies at its place already (
   });
 });
 
-describe("step snapshot refuses before it writes", () => {
-  it("snapshot: file storage has none (H2)", () => {
+describe("step snapshot", () => {
+  it("refuses a source on file storage, which has no snapshots, before it writes anything (H2)", () => {
     const fixture = new StepFixture("snapshot");
     const file = { file: "/nowhere/x.snap", from: "source" as const, maxAgeHours: 24 };
     return refusesToAct(snapshot, fixture, "H2", "none", { snapshot: file });
   });
 });
 
-describe("step snapshot with a file at hand", () => {
+describe("step snapshot, with a snapshot file that the user provides", () => {
   const folder = tempFolder("snapshot-step");
   const file = join(folder, "one.snap");
 
@@ -151,13 +151,16 @@ describe("step snapshot with a file at hand", () => {
     return { ...ctx, keys: () => Promise.resolve(concealedKeys({ unsealKey: key, rootToken: "t" })) };
   }
 
-  /** The step reads the file in its act, so it has written to the journal, and nowhere else. */
+  /**
+   * Asserts a refusal. The step reads the file in its `act` phase, so it may write to the journal, but
+   * nowhere else.
+   */
   async function refusesFile(fixture: StepFixture, key: string, maxAgeHours: number, hazard: string) {
     await refuses(runPhases(snapshot, context(fixture, key, maxAgeHours)), hazard);
     for (const { path } of fixture.kube.writes) assert.match(path, /\/configmaps(\/[\w-]+-journal)?$/);
   }
 
-  it("takes one that is whole, recent and opened by the stored key", async () => {
+  it("accepts a snapshot that is intact and recent, and that the stored key opens", async () => {
     writeFileSync(file, packed(snapshotParts()));
     const fixture = new StepFixture("snapshot");
     const { observed } = await runPhases(snapshot, context(fixture, SNAPSHOT_KEY.toString("base64"), 8760));
@@ -168,19 +171,19 @@ describe("step snapshot with a file at hand", () => {
     await assert.rejects(provenKey(other), /\[F26\]$/);
   });
 
-  it("refuses one of another cluster (F29)", () => {
+  it("refuses a snapshot of another cluster (F29)", () => {
     writeFileSync(file, packed(snapshotParts()));
     const fixture = new StepFixture("snapshot");
     return refusesFile(fixture, randomBytes(32).toString("base64"), 8760, "F29");
   });
 
-  it("refuses one that is too old (F30)", () => {
+  it("refuses a snapshot that is too old (F30)", () => {
     writeSnapshot(file, 1_600_000_000_000);
     const fixture = new StepFixture("snapshot");
     return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 24, "F30");
   });
 
-  it("takes one that was recent when the old store was set aside: nobody has written since (F30)", async () => {
+  it("measures the snapshot's age at the time when the old store was set aside, because nobody has written since (F30)", async () => {
     const hoursAgo = (hours: number) => Date.now() - hours * 3_600_000;
     writeSnapshot(file, hoursAgo(40));
     const fixture = new StepFixture("snapshot");
@@ -194,13 +197,13 @@ describe("step snapshot with a file at hand", () => {
     assert.equal((await runPhases(snapshot, context(fixture, key, 24))).result, "done");
   });
 
-  it("refuses one that is cut off (F28)", () => {
+  it("refuses a truncated snapshot (F28)", () => {
     writeFileSync(file, packed(snapshotParts()).subarray(0, 900));
     const fixture = new StepFixture("snapshot");
     return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 8760, "F28");
   });
 
-  it("refuses one that is not there (F28)", () => {
+  it("refuses if the file does not exist (F28)", () => {
     rmSync(file);
     const fixture = new StepFixture("snapshot");
     return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 24, "F85");

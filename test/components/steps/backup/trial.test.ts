@@ -29,7 +29,10 @@ const NS = "/api/v1/namespaces/openbao";
 
 const inMemory = (job: V1Job) => JSON.stringify(job.spec?.template.spec?.volumes).includes('"Memory"');
 
-/** A server whose content is listed, and Jobs whose copies have the content of `raft` or `file`. */
+/**
+ * Sets up a server with a stored inventory, and trial Jobs whose test servers have the content of `raft` or
+ * `file`.
+ */
 async function listed({ hasPlugin = true, more = {} } = {}) {
   const fixture = await new StepFixture("trial").rendered("file").provenKey();
   await fixture.done("file-copy", { entries: 10, bytes: 1000 });
@@ -57,14 +60,14 @@ async function listed({ hasPlugin = true, more = {} } = {}) {
   return { fixture, kube, live, raft, file, plugins, before, jobs, said, ends, run };
 }
 
-describe("what differs on the trial's copy (F23)", () => {
-  it("is judged by a control from the same Job", async () => {
+describe("the comparison in the trial migration (F23)", () => {
+  it("uses a control copy on file storage, which runs in the same Job", async () => {
     const { jobs, run } = await listed();
     assert.equal((await run()).control, true);
     assert.equal(jobs.length, 1);
   });
 
-  it("ends with the number of items that were compared and lost", async () => {
+  it("ends by printing how many items were compared and how many were lost", async () => {
     const { before, said, run } = await listed();
     const { compared, lost } = await run();
     assert.ok(Number(compared) > 0 && Number(compared) <= before.entries.length && lost === 0);
@@ -75,7 +78,7 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.match(losing.said.at(-1)!, /^Compared \d+ items on a trial copy: 1 lost\.$/);
   });
 
-  it("is no fault of the move where a copy that stays on file storage differs in the same way", async () => {
+  it("reports no loss if the control copy on file storage differs from the live server in the same way as the Raft copy", async () => {
     const { raft, file, kube, before, run } = await listed();
     for (const copy of [raft, file]) copy.policies["default"] = "as a server that is shut in shows it";
     assert.equal((await run()).lost, 0);
@@ -83,7 +86,7 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.deepEqual(policies((await loadInventory(kube, "openbao", "backup"))!), policies(before));
   });
 
-  it("is reported where a mere restart causes it, and named later without another trial", async () => {
+  it("warns about an item that any restart would change, and later writes its name to namesFile without another trial", async () => {
     const { fixture, raft, file, said, jobs, run } = await listed();
     for (const copy of [raft, file]) delete copy.policies["default"];
     await fixture.done("trial", await run());
@@ -95,7 +98,7 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.equal(jobs.length, 1);
   });
 
-  it("is none where clients change the live server before and after the copy is made", async () => {
+  it("reports no difference if clients change the live server before and after the copy is made", async () => {
     const { live, raft, file, run } = await listed();
     for (const copy of [raft, file]) {
       delete copy.policies["default"];
@@ -106,7 +109,7 @@ describe("what differs on the trial's copy (F23)", () => {
     assert.deepEqual([lost, changedByRestart], [0, undefined]);
   });
 
-  it("is none where a timer has rotated a key or deleted a version between the two starts", async () => {
+  it("reports no loss if a timer has rotated a key or deleted a version between the starts of the two test servers", async () => {
     const { raft, file, run } = await listed();
     file.transit["k1"] = 3;
     raft.kv2["app/api"]![1]!.deletion_time = new Date().toISOString();
@@ -120,14 +123,14 @@ describe("what differs on the trial's copy (F23)", () => {
     "an emptied mount": (raft) => (raft.kv2 = {}),
     "vanished mounts": (raft) => (raft.more = { "GET sys/mounts": {} }),
   }))
-    it(`is refused for ${what} beside a client that deletes`, async () => {
+    it(`refuses ${what} on the Raft copy, even while a client deletes another secret`, async () => {
       const { live, raft, file, run } = await listed();
       for (const store of [live, raft, file]) delete store.kv1["top"];
       inject(raft);
       await refuses(run(), "F23", /the migration would change this store/);
     });
 
-  it("keeps a secret's creation time only if the secret is older than the copy", async () => {
+  it("records a secret's creation time only if the secret is older than the copy", async () => {
     const { raft, file, kube, ends, run } = await listed();
     for (const copy of [raft, file]) copy.created = { "app/api": "2021-01-01T00:00:00.5Z" };
     const whole = ends.log;
@@ -140,7 +143,7 @@ describe("what differs on the trial's copy (F23)", () => {
     );
   });
 
-  it("is refused by its id where only the move explains it, with its name in the file, until it is accepted", async () => {
+  it("refuses an item that only the Raft copy lacks until its id is accepted, and writes its name only to namesFile", async () => {
     const { raft, run } = await listed();
     delete raft.policies["default"];
     const folder = tempFolder("names");
@@ -156,10 +159,10 @@ describe("what differs on the trial's copy (F23)", () => {
   });
 });
 
-describe("a storage entry that does not open on the trial's copy (F119)", () => {
+describe("a storage entry that cannot be decrypted on the trial's copy (F119)", () => {
   const RENAMED = { "core/root-key": true, "logical/uuid-1/a/b": false };
 
-  it("stops the run without its name, names it in the file, and can be accepted", async () => {
+  it("stops the run until its loss is accepted, and its name appears only in namesFile", async () => {
     const { raft, said, run } = await listed();
     raft.raw = RENAMED;
     const namesFile = join(tempFolder("names"), "names");
@@ -194,13 +197,13 @@ describe("a storage entry that does not open on the trial's copy (F119)", () => 
     await refuses(run({ accepted }), "F119", /would lose 12 storage entries/);
   });
 
-  it("is looked for in the entries of a plugin, on a further test server", async () => {
+  it("is also found among a plugin's entries, on an additional test server", async () => {
     const { plugins, run } = await listed();
     plugins.raw = { "logical/uuid-1/a/b": false };
     await refuses(run(), "F119", /would lose 1 storage entry/);
   });
 
-  it("is not proven, and never counted as 0 lost, with a token that may not open it", async () => {
+  it("cannot be ruled out with a token that may not read sys/raw, so the trial refuses and does not report 0 lost", async () => {
     const { fixture, live, said } = await listed();
     const { copy } = trialJobs(fixture, modelContent);
     const bao = intercepted(
@@ -236,7 +239,7 @@ describe("the trial of stage cutover", () => {
     return { ...found, digestOf, saved, again: () => run({ ...input, step: "trial-cutover" }) };
   }
 
-  it("reads the secrets from a new control, and not from the live server", async () => {
+  it("reuses the earlier trial, and takes the inventory from a new control copy instead of the live server", async () => {
     const { file, jobs, digestOf, saved, again } = await afterTrial();
     file.kv1["top"] = { n: "written after stage backup" };
     const { reused, compared } = await again();
@@ -245,13 +248,13 @@ describe("the trial of stage cutover", () => {
     assert.equal(await saved(), await digestOf(file));
   });
 
-  it("finds an entry that does not open, and that was written after stage backup (F119)", async () => {
+  it("finds an entry that cannot be decrypted and was written after stage backup (F119)", async () => {
     const { file, again } = await afterTrial();
     file.raw = { "core/root-key": true, "sys/policy/a/b": false };
     await refuses(again(), "F119", /would lose 1 storage entry/);
   });
 
-  it("is repeated for a store with a plugin, whose entries a control cannot open", async () => {
+  it("is repeated in full for a store with a plugin, whose entries a control copy cannot decrypt", async () => {
     const { plugins, again } = await afterTrial({}, {}, true);
     plugins.raw = { "logical/uuid-1/a/b": false };
     await refuses(again(), "F119", /would lose 1 storage entry/);
@@ -259,7 +262,7 @@ describe("the trial of stage cutover", () => {
 
   const PEOPLE = { unseal: "people" } as const;
 
-  it("spares key holders another test server, and reads the secrets from the live server", async () => {
+  it("starts no further test server if key holders unseal, and takes the inventory from the live server", async () => {
     const { live, jobs, digestOf, saved, again } = await afterTrial(PEOPLE);
     live.kv1["top"] = { n: "written after stage backup" };
     const { reused, opened } = await again();
@@ -274,7 +277,7 @@ describe("the trial of stage cutover", () => {
     await refuses(again(), "F119", /would lose 1 storage entry/);
   });
 
-  it("is repeated with key holders if an earlier release ran it, which opened no entry", async () => {
+  it("is repeated with key holders if the first trial was run by an earlier release, which decrypted no entries", async () => {
     const { jobs, again } = await afterTrial(PEOPLE, { opened: undefined });
     const { reused, opened } = await again();
     assert.deepEqual([jobs.length, reused, opened], [2, undefined, 1]);
@@ -284,7 +287,7 @@ describe("the trial of stage cutover", () => {
 describe("the trial of a large store", () => {
   const more = Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`many/${n}`, { n }]));
 
-  it("compares the values of a sample of each mount, says so, and leaves that sample to the later comparisons", async () => {
+  it("compares the values of only a sample of each mount, says so, and later comparisons use the same sample", async () => {
     const { fixture, kube, live, said, run } = await listed({ more });
     const { sampled, byNameOnly } = await run();
     assert.deepEqual([sampled, byNameOnly], [true, 10_002 - 100]);
@@ -320,7 +323,7 @@ describe("the trial of a large store", () => {
 describe("a trial under a memory limit (F59)", () => {
   const KILLED = '@result 30 {"problem":"migrate-failed","why":"killed"}';
 
-  it("runs again on the node's disk, where the carry then begins", async () => {
+  it("runs again on the node's disk after it was killed, and the real copy then uses the disk from the start", async () => {
     const { fixture, jobs, ends, run } = await listed();
     const whole = ends.log;
     ends.log = (job) => (inMemory(job) ? KILLED : whole(job));
@@ -331,7 +334,7 @@ describe("a trial under a memory limit (F59)", () => {
     assert.deepEqual(jobs.slice(2).map(inMemory), [false]);
   });
 
-  it("names the config key where that is not enough", async () => {
+  it("names the config key for the memory limit if it is also killed on the disk", async () => {
     const { jobs, ends, run } = await listed();
     ends.log = () => KILLED;
     await assert.rejects(run(), prints(/more memory than its limit.*jobResources\.limits\.memory/s));
@@ -339,8 +342,8 @@ describe("a trial under a memory limit (F59)", () => {
   });
 });
 
-describe("a copy whose image lacks the server's seal (I11)", () => {
-  it("is told to add the seal's plugin, and not to check the key", async () => {
+describe("a trial whose image does not support the server's seal (I11)", () => {
+  it("fails with the explanation that this seal is available only as a plugin", async () => {
     const { ends, run } = await listed();
     const said = OPENBAO_2_7.removedSealLog.trim().replaceAll('"', "");
     ends.log = () => `@result 28 ${JSON.stringify({ problem: "server-ended", start: 1, said })}`;
@@ -390,7 +393,7 @@ describe("the server's pod in the trial (I11)", () => {
 describe("a secret that the trial's copy lacks, with key holders (F23)", () => {
   const PEOPLE = { unseal: "people" } as const;
 
-  it("stops the migration if only the control can read its value", async () => {
+  it("stops the migration if its value is readable on the control copy but not on Raft", async () => {
     const { raft, run } = await listed();
     raft.kv2["app/api"] = { 1: {} };
     await refuses(run(PEOPLE), "F23", /unreadable after/);
@@ -400,21 +403,21 @@ describe("a secret that the trial's copy lacks, with key holders (F23)", () => {
     ["kv1", "top"],
     ["kv2", "app/api"],
   ] as const) {
-    it(`stops the migration if the control has it: ${engine}`, async () => {
+    it(`stops the migration if the control copy has it, in a ${engine} mount`, async () => {
       const { raft, kube, before, run } = await listed();
       Reflect.deleteProperty(raft[engine], name);
       await refuses(run(PEOPLE), "F23", /1 item missing or different.*nothing was migrated/);
       assert.deepEqual((await loadInventory(kube, "openbao", "backup"))?.entries, before.entries);
     });
 
-    it(`needs no further unseal if a client has deleted it in the meantime: ${engine}`, async () => {
+    it(`needs no control copy, and so no further unseal, if a client has since deleted it from a ${engine} mount`, async () => {
       const { live, raft, run } = await listed();
       for (const store of [live, raft]) Reflect.deleteProperty(store[engine], name);
       const { lost, control } = await run(PEOPLE);
       assert.deepEqual([lost, control], [0, false]);
     });
 
-    it(`is no loss if a client has deleted it and created it again: ${engine}`, async () => {
+    it(`does not count as lost if a client has deleted and recreated it in a ${engine} mount`, async () => {
       const { file, raft, run } = await listed();
       for (const store of [file, raft]) Reflect.deleteProperty(store[engine], name);
       const { lost, control } = await run(PEOPLE);
@@ -434,7 +437,7 @@ describe("a mount that was changed between the trial and the stop (F22)", () => 
     return { fixture, jobs, run: () => runPhases(carry, { ...fixture.context, bao: copy }) };
   }
 
-  it("has the trial repeated, and the data is then copied with the result of the new trial", async () => {
+  it("causes a new trial, whose result is then used to copy the data", async () => {
     const { fixture, jobs, run } = await stoppedAfterTrial();
     jobsEndInTurn(fixture, CARRY, OTHER_TABLES, [0, { entries: 5 }]);
     assert.equal((await run()).observed["entries"], 5);
