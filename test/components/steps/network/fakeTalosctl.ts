@@ -6,11 +6,14 @@ import { tempFolder } from "../../../support/tempFolder";
 export interface FakeNode {
   readonly policy: "drop" | "accept" | "off";
   readonly subnets: readonly string[];
-  /** Words on standard error with which every patch is refused. */
+  /** If set, every patch fails with this text on standard error. */
   readonly refuses?: string;
 }
 
-/** talosctl's `get` and `patch` as far as the program calls them; the answers lie ready in files, a log takes each call. */
+/**
+ * Imitates the `get` and `patch` calls that the program makes. It answers from prepared files, and logs each
+ * call.
+ */
 const PROGRAM = `#!/bin/sh
 cd "\${0%/*}" || exit 1
 printf '%s\\n' "$(printf '%s\\t' "$@")" >> calls
@@ -25,7 +28,7 @@ done
 [ -n "$dry" ] || cp "$node.patched" "$node.now"
 `;
 
-/** The answer of `get`: one indented JSON object after the other. */
+/** Returns the output of `get`, which is a sequence of indented JSON objects. */
 function chains({ policy, subnets }: FakeNode): string {
   if (policy === "off") return "";
   const rule = (from: readonly string[], ports: readonly number[]) => ({
@@ -45,12 +48,12 @@ function chains({ policy, subnets }: FakeNode): string {
     .join("");
 }
 
-/** A fake talosctl in a folder of its own that goes first on PATH until `remove`. */
+/** A fake talosctl in its own folder, which is first on PATH until `remove` is called. */
 export class FakeTalosctl {
   private readonly folder = tempFolder("fake-talosctl");
   private readonly path = process.env["PATH"];
 
-  /** @param subnets what a patch opens */
+  /** @param subnets the subnets that a patch opens */
   constructor(nodes: Readonly<Record<string, FakeNode>>, subnets: readonly string[]) {
     writeFileSync(join(this.folder, "talosctl"), PROGRAM);
     chmodSync(join(this.folder, "talosctl"), 0o755);
@@ -72,7 +75,7 @@ export class FakeTalosctl {
     return lines.map((line) => line.split("\t").filter((word) => word !== ""));
   }
 
-  /** The calls that change a node: "NODE". */
+  /** Returns the nodes that were patched, without dry runs. */
   patched(): string[] {
     return this.calls()
       .filter((call) => call[2] === "patch" && !call.includes("--dry-run"))

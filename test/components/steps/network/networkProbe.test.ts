@@ -23,7 +23,7 @@ const SET = statefulSet(1) as never;
 const NAME = "http://openbao-0.openbao-internal:8200";
 
 describe("the wait for the probe pods", () => {
-  it("is podTimeoutSeconds: a node that must pull the image first takes its time", async () => {
+  it("lasts up to podTimeoutSeconds, because a node may have to pull the image first", async () => {
     const { kube, context } = new StepFixture("network-probe");
     const waits: (number | undefined)[] = [];
     kube.waitFor = (_path, _name, _ready, options) => {
@@ -36,8 +36,8 @@ describe("the wait for the probe pods", () => {
   });
 });
 
-describe("a probe that does not come up", () => {
-  it("leaves no pod behind: each looks like a server to the policies and to the user's own Services (I42)", async () => {
+describe("a network probe whose pods do not start", () => {
+  it("removes all of its pods, because policies and the user's Services could take them for servers (I42)", async () => {
     const { kube, context } = new StepFixture("network-probe");
     kube.put(STATEFUL_SET, statefulSet(1));
     for (const n of [0, 1, 2]) kube.put(`/api/v1/nodes/node-${n}`, node(n));
@@ -59,7 +59,7 @@ describe("the pods of the probe", () => {
     return kube.writes.map(({ body }) => body as V1Pod);
   }
 
-  it("are the server's to the policies, and no Service's endpoints: clients would be sent there (H4)", async () => {
+  it("are selected by the servers' NetworkPolicy, but not by the chart's Services, which would send clients to them (H4)", async () => {
     const pods = await started();
     assert.equal(pods.length, 6);
     const policy = networkPolicyObject({ namespace: "openbao", release: "openbao" }, ["Ingress", "Egress"]);
@@ -69,7 +69,8 @@ describe("the pods of the probe", () => {
         true,
         metadata?.name,
       );
-      // Every Service of the chart selects by these, and with publishNotReadyAddresses by nothing else.
+      // Every Service of the chart selects these labels, and with publishNotReadyAddresses it ignores
+      // readiness.
       assert.equal(
         selectorMatchesLabels({ matchLabels: LABELS }, metadata?.labels ?? {}),
         false,
@@ -78,7 +79,7 @@ describe("the pods of the probe", () => {
     }
   });
 
-  it("dial the server from inside its mesh, and each other past it: strict mTLS refuses an address in no Service", async () => {
+  it("connect to the server through its service mesh, but bypass the mesh for each other's addresses, which strict mTLS would refuse", async () => {
     const set = structuredClone(SET) as unknown as V1StatefulSet;
     const past = "traffic.sidecar.istio.io/excludeOutboundIPRanges";
     const own = { "sidecar.istio.io/inject": "true", [past]: "10.9.0.0/16" };
@@ -96,7 +97,7 @@ describe("the pods of the probe", () => {
     });
   });
 
-  it("look names up as the server does: on the host's network, by the node's DNS (F49)", () => {
+  it("use the server's hostAliases, and the node's DNS if the server uses hostNetwork (F49)", () => {
     const set = structuredClone(SET) as unknown as V1StatefulSet;
     const hostAliases = [{ ip: "10.1.1.1", hostnames: ["kms"] }];
     Object.assign(set.spec!.template.spec!, { hostNetwork: true, dnsPolicy: "ClusterFirst", hostAliases });
@@ -107,7 +108,7 @@ describe("the pods of the probe", () => {
     );
   });
 
-  it("have ended with their own container, also beside a proxy that runs on", async () => {
+  it("count as finished once their own container has ended, even if a proxy sidecar still runs", async () => {
     const { kube, context } = new StepFixture("network-probe");
     const containerStatuses = [
       { name: "linkerd-proxy", state: { running: {} } },
@@ -123,7 +124,7 @@ describe("the pods of the probe", () => {
     assert.equal((await readProbe(context)).open, 2);
   });
 
-  it("are never ready, so that no Service of the user's own sends clients there by fewer labels (I7)", async () => {
+  it("have a readiness gate that is never met, so that no Service of the user sends clients to them (I7)", async () => {
     for (const { metadata, spec } of await started())
       assert.deepEqual(
         spec?.readinessGates,
@@ -132,7 +133,7 @@ describe("the pods of the probe", () => {
       );
   });
 
-  it("count as up by their containers alone", async () => {
+  it("count as started once their containers are ready, although the pod itself is not Ready", async () => {
     const { kube, context } = new StepFixture("network-probe");
     const conditions = (up: string) => [
       { type: "ContainersReady", status: up },
@@ -148,7 +149,7 @@ describe("the pods of the probe", () => {
     assert.deepEqual(seen, [false, true]);
   });
 
-  it("dial each other node on both ports, so that every pair is tried in both directions (F44)", async () => {
+  it("connect to every other node on both ports, so that every pair is tested in both directions (F44)", async () => {
     const dialled = (await started())
       .filter(({ metadata }) => metadata?.name?.includes("client"))
       .map(({ spec }) => spec?.containers[0]?.env?.find(({ name }) => name === "PROBE_TARGETS")?.value);
@@ -161,7 +162,7 @@ describe("the pods of the probe", () => {
 });
 
 describe("the nodes of the probe", () => {
-  it("are those on which the server's own pods fit: ready, open, selected, tolerated (I42)", () => {
+  it("are those that are ready and schedulable, and that match the server's nodeSelector and tolerations (I42)", () => {
     const nodes = [0, 1, 2, 3, 4, 5].map((n) => node(n) as Record<string, Record<string, unknown>>);
     nodes[0]!["status"] = { conditions: [{ type: "Ready", status: "False" }] };
     nodes[1]!["spec"] = { unschedulable: true };
@@ -187,7 +188,7 @@ describe("the probe's client, run by a real shell", () => {
     writeFileSync(join(dir, "ca.crt"), "CA");
   });
 
-  /** @param bao what bao does with its address in $2 */
+  /** @param bao the `case` branches of a fake bao, which has its address in $2 */
   function run(bao: string, pod: V1Pod, api = "10.96.0.1", seconds = 0): string[] {
     writeFileSync(
       join(dir, "bao"),
@@ -221,7 +222,7 @@ Code: 403. Raw Message:
 
 {"kind":"Status"}' >&2; exit 1;;`;
 
-  it("tells open from blocked, and takes any HTTP code of the API server for an answer (I10)", () => {
+  it("reports each port as open or blocked, and counts any HTTP status from the API server as reachable (I10)", () => {
     const bao = `*:8200) exit 2;;\n${API_ANSWERS}`;
     assert.deepEqual(run(bao, client()), [
       "open 10.0.0.1:8200",
@@ -232,7 +233,7 @@ Code: 403. Raw Message:
     ]);
   });
 
-  it("gives a new pod's network its time, one for all addresses, before it calls any closed (F44)", () => {
+  it("retries during one grace period for all addresses before it reports a port as blocked (F44)", () => {
     run("*) ;;", client(), "10.96.0.1", 1);
     const tried = readFileSync(join(dir, "calls"), "utf8").match(/:\d+$/gm) ?? [];
     assert.deepEqual(tried.slice(-3), [":8200", ":8201", ":8200"]);
@@ -240,7 +241,7 @@ Code: 403. Raw Message:
     assert.equal(run(late, client(), "10.96.0.1", 20)[0], "open 10.0.0.1:8200");
   });
 
-  it("tests only once the policies are in force, and goes on if they never are (I10)", () => {
+  it("waits for the policies to be enforced before it tests, and continues if they never are (I10)", () => {
     const pod = probeClient(SET, 0, "node-0", { targets: [], canaries: ["10.0.0.1:18220"] });
     assert.deepEqual([pod.spec?.initContainers?.length, client().spec?.initContainers], [1, undefined]);
     const late = `*:18220) [ -e ${dir}/late ] || { : > ${dir}/late; exit 2; };;\n*) exit 2;;`;
@@ -249,7 +250,7 @@ Code: 403. Raw Message:
     assert.deepEqual(run("*) exit 2;;", pod), rest);
   });
 
-  it("says why the name or the API server does not answer (F49, I10)", () => {
+  it("reports why the server's DNS name or the API server does not answer (F49, I10)", () => {
     const bao = `*openbao-0*) printf 'dial tcp:\\nlookup openbao-0: no such host' >&2; exit 1;;
 *https*) echo 'dial tcp [fd00::1]:443: i/o timeout' >&2; exit 1;;
 *) exit 0;;`;
@@ -260,13 +261,13 @@ Code: 403. Raw Message:
     ]);
   });
 
-  it("tests DNS by the API server's name if no server can be reached by its own (F49)", () => {
+  it("tests DNS with the API server's name if it has no server name to connect to (F49)", () => {
     const pod = probeClient(SET, 0, "node-0", { targets: [], needsDns: true });
     assert.equal(run(API_ANSWERS, pod)[0], "named https://kubernetes.default.svc:443");
     assert.match(run("*) ;;", pod)[0] ?? "", /^unnamed /);
   });
 
-  it("trusts a TLS listener only by its own CA and name (F61), and mounts both", () => {
+  it("verifies a TLS listener with the configured CA and server name, and mounts the CA's Secret (F61)", () => {
     const tls = { serverName: "bao.example", caSecret: "bao-ca", caKey: "tls.crt" };
     const pod = probeClient(SET, 0, "node-0", { targets: [], server: { url: NAME, tls } });
     assert.deepEqual(run(`*) exit 0;;`, pod)[0], `named ${NAME}`);
@@ -278,7 +279,7 @@ Code: 403. Raw Message:
   });
 });
 
-describe("what the probe found", () => {
+describe("the evaluation of the network probe", () => {
   const TESTED: ProbeAccess = {
     added: [],
     awaited: [],
@@ -303,7 +304,7 @@ describe("what the probe found", () => {
   const verify = (step: StepFixture, access: Partial<ProbeAccess> = {}) =>
     networkProbe.verify(step.context, { ...TESTED, ...access });
 
-  it("is told with the nodes from which name and API server answered", async () => {
+  it("records the nodes from which the server's DNS name and the API server answered", async () => {
     const found = await verify(logged(ALL_OPEN));
     assert.deepEqual(found, {
       connections: 2,
@@ -314,7 +315,7 @@ describe("what the probe found", () => {
     });
   });
 
-  it("refuses all that does not answer, at once (F44, F49, I10)", async () => {
+  it("reports blocked ports, DNS and the API server together in one refusal (F44, F49, I10)", async () => {
     const error = await rejection(verify(logged(ALL_CLOSED)));
     for (const part of [
       /port 8201.*\[F44\]/,
@@ -334,13 +335,13 @@ describe("what the probe found", () => {
       await assert.rejects(verify(logged(ALL_OPEN.replace(result, ""))), /on node-0 did not finish/);
   });
 
-  it("asks one node only for the API server (I10)", async () => {
+  it("requires only the API server to be reachable if there is one Raft node (I10)", async () => {
     const log = ALL_OPEN.replace(/^(open|named) .*\n/gm, "");
     assert.deepEqual((await verify(logged(log, oneNode("network-probe"))))["api"], ["node-0"]);
     await assert.rejects(verify(logged(API_CLOSED, oneNode("network-probe"))), /\[I10\]$/);
   });
 
-  it("prints the missing rule for the user's policy, and how not to leave openbao-raft alone", async () => {
+  it("prints the rule that the user's policy lacks, and the command that deletes the policy openbao-raft", async () => {
     const policy = (name: string) => [{ kind: "NetworkPolicy" as const, name, specs: [] }];
     const access = { restricting: policy("keep-inside"), ours: policy("openbao-raft") };
     const error = await rejection(verify(logged(API_CLOSED, oneNode("network-probe")), access));
@@ -350,7 +351,7 @@ describe("what the probe found", () => {
     );
   });
 
-  it("records no success of probes that lack the server's policies, and says so", async () => {
+  it("does not record DNS and the API server as tested if the probes lack the server's policies, and says so", async () => {
     const step = logged(ALL_OPEN);
     const { named, api } = await verify(step, { testsEgress: false });
     assert.deepEqual([named, api], [[], []]);

@@ -19,7 +19,7 @@ async function accessWith(path: string, spec: object) {
 }
 
 describe("the network access of the probe pods (I10)", () => {
-  it("needs no policy if the user's select the probes like the server", async () => {
+  it("needs no additional policy if the user's policies select the probe pods as well as the server", async () => {
     const { added, testsEgress } = await accessWith(POLICIES, { podSelector: {}, ...RULES });
     assert.deepEqual([added, testsEgress], [[], true]);
   });
@@ -31,7 +31,7 @@ describe("the network access of the probe pods (I10)", () => {
     assert.deepEqual(await awaited({ matchLabels: { app: "shop" } }), []);
   });
 
-  it("comes from a copy that selects only the probes, and that Kubernetes deletes with a probe pod", async () => {
+  it("comes from a copy of the user's policy that selects only the probes, and that a probe pod owns", async () => {
     const { fixture, added, testsEgress } = await accessWith(POLICIES, { podSelector: SERVERS, ...RULES });
     await addProbePolicies(fixture.context, added, OWNER);
     const copy = fixture.kube.peek<{ spec: object; metadata: { ownerReferences: object } }>(
@@ -40,12 +40,12 @@ describe("the network access of the probe pods (I10)", () => {
     assert.deepEqual(copy?.spec, { podSelector: PROBES, ...RULES });
     assert.deepEqual(copy.metadata.ownerReferences, [{ apiVersion: "v1", kind: "Pod", ...OWNER }]);
     assert.equal(testsEgress, true);
-    // The copy of an earlier probe is not taken for a policy of the user, and no probe runs next to it.
+    // An earlier probe's copy is not mistaken for a user's policy, and no new probe starts while it exists.
     assert.deepEqual((await readProbeAccess(fixture.context, statefulSet(1))).added, added);
     await assert.rejects(addProbePolicies(fixture.context, added, OWNER), /earlier probe to be gone/);
   });
 
-  it("copies a CiliumNetworkPolicy, but proves nothing under a cluster-wide policy that it lacks", async () => {
+  it("comes from a copy of a CiliumNetworkPolicy, but egress is not tested if a cluster-wide policy selects only the server", async () => {
     const egress = [{ toEntities: ["kube-apiserver"] }];
     const own = await accessWith(CILIUM, { endpointSelector: SERVERS, egress });
     assert.deepEqual([own.added[0]?.specs, own.testsEgress], [[{ endpointSelector: PROBES, egress }], true]);

@@ -9,7 +9,7 @@ import { node, statefulSet, waits } from "../../../support/fixtures/workloadObje
 
 const SCALE = /\/scale$/;
 
-/** What lies between three nodes; a test changes it between two runs. */
+/** The network between three nodes. A test can change it between two runs. */
 interface Network {
   /** True where a packet from one node to `port` of another is dropped. */
   drops: (from: string, to: string, port: string) => boolean;
@@ -56,8 +56,11 @@ function cluster(network: Network): StepFixture {
   return fixture;
 }
 
-describe("a probe that a changed timeout runs again", () => {
-  /** Stopped for the move, after a probe of three nodes; one of them is lost since. */
+describe("step network-probe, when a changed timeout makes it run again", () => {
+  /**
+   * Returns a server that was stopped for the migration after a probe of three nodes, one of which has since
+   * failed.
+   */
   async function stopped(): Promise<StepFixture> {
     const fixture = cluster({ drops: () => false, resolves: true });
     await fixture.run(networkProbe);
@@ -66,13 +69,13 @@ describe("a probe that a changed timeout runs again", () => {
     return fixture;
   }
 
-  it("does not hold the server that is down: what it found before the stop counts (I42)", async () => {
+  it("reuses its earlier result while the server is stopped, so that a failed node does not prolong the outage (I42)", async () => {
     const fixture = await stopped();
     const { result, observed } = await fixture.run(networkProbe);
     assert.deepEqual([result, observed["connections"], fixture.kube.writes], ["already-done", 12, []]);
   });
 
-  it("looks again while the server serves, or where more nodes are asked for than it has seen (I42)", async () => {
+  it("probes again if the server is running, or if more replicas are configured than it has probed (I42)", async () => {
     const more = (await stopped()).context;
     const input = { ...more.input, replicas: 5 };
     assert.equal((await networkProbe.observe({ ...more, input })).state, "todo");
@@ -82,7 +85,7 @@ describe("a probe that a changed timeout runs again", () => {
 });
 
 describe("a pool with fewer nodes than servers (I42)", () => {
-  it("is probed on the nodes that it has: servers may share a node, and the pool may grow", async () => {
+  it("is probed on the nodes that it has, because servers may share a node and the pool may grow", async () => {
     const fixture = cluster({ drops: () => false, resolves: true });
     for (const n of [1, 2]) fixture.kube.drop(`/api/v1/nodes/node-${n}`);
     const { observed } = await fixture.run(networkProbe);
@@ -118,13 +121,13 @@ describe("the probe of a server whose listener uses the PROXY protocol", () => {
     assert.equal(connecting(fixture), 3);
   });
 
-  it("refuses without connecting if the list lacks the addresses of one node's pods", async () => {
+  it("refuses without connecting if proxy_protocol_authorized_addrs lacks the addresses of one node's pods", async () => {
     const fixture = withListener("deny_unauthorized", "127.0.0.1,10.0.0.0/31");
     await assert.rejects(fixture.run(networkProbe), { message: /proxy_protocol.* such as 10\.0\.0\.2\./ });
     assert.deepEqual([connecting(fixture), (await fixture.kube.list(PODS)).length], [0, 1]);
   });
 
-  it("passes without connecting if the list has the pods' addresses", async () => {
+  it("passes without connecting if proxy_protocol_authorized_addrs includes the pods' addresses", async () => {
     const fixture = withListener("deny_unauthorized", "127.0.0.1,10.0.0.0/8");
     assert.deepEqual([(await fixture.run(networkProbe)).result, connecting(fixture)], ["done", 0]);
   });
@@ -136,7 +139,10 @@ describe("the probe of a server whose listener uses the PROXY protocol", () => {
   });
 });
 
-/** The step holds with these words and leaves no probe; once all is open again, the same step goes on. */
+/**
+ * Asserts that the step refuses with this message and leaves no probe pod, and that it succeeds once the
+ * network is open.
+ */
 async function holdsThenResumes(network: Network, says: RegExp): Promise<void> {
   const fixture = cluster(network);
   await assert.rejects(fixture.run(networkProbe), { name: "Refused", message: says });
@@ -158,10 +164,10 @@ describe("a port that is closed between the nodes", () => {
     const out = `node-0 -> node-1 port ${port}; node-0 -> node-2 port ${port}`;
     for (const [direction, drops, found] of [
       ["into one node only", (_from: string, to: string) => to === "0", into],
-      ["out of it only", (from: string) => from === "0", out],
+      ["out of one node only", (from: string) => from === "0", out],
       ["both ways", (from: string, to: string) => from === "0" || to === "0", `${out}; ${into}`],
     ] as const)
-      it(`holds the step by port and direction: ${port} ${direction} (${row})`, () =>
+      it(`stops the step with the port and direction until it is opened, for ${port} ${direction} (${row})`, () =>
         holdsThenResumes(
           { drops: (from, to, at) => at === port && drops(from, to), resolves: true },
           new RegExp(`between the servers: ${found}\\. Ports`),
@@ -169,18 +175,18 @@ describe("a port that is closed between the nodes", () => {
   }
 });
 
-describe("the name that a follower joins by", () => {
-  it("holds the step where no node resolves it, and lets it go on once one does (F49)", () =>
+describe("the DNS name by which a follower joins", () => {
+  it("stops the step while no node resolves it, and lets the step pass once it resolves (F49)", () =>
     holdsThenResumes(
       { drops: () => false, resolves: false },
       /node-0 -> http:\/\/openbao-0\.openbao-internal:8200: no answer; node-1 -> .*\[F49\]$/,
     ));
 });
 
-describe("probe pods that are to be removed", () => {
+describe("removeProbes", () => {
   const POD = "/api/v1/namespaces/openbao/pods/openbao-raft-probe-0";
 
-  it("may be gone already", async () => {
+  it("succeeds if a probe pod is already gone", async () => {
     const { kube, context } = new StepFixture("network-probe");
     kube.put(POD, { metadata: { labels: { "openbao-raft-migration/probe": "server" } } });
     kube.answer("remove", POD, () => {
@@ -191,7 +197,7 @@ describe("probe pods that are to be removed", () => {
     assert.equal(kube.peek(POD), undefined);
   });
 
-  it("are not left behind in silence: another failure is told", async () => {
+  it("fails if a probe pod cannot be deleted for another reason", async () => {
     const { kube, context } = new StepFixture("network-probe");
     kube.put(POD, { metadata: { labels: { "openbao-raft-migration/probe": "server" } } });
     kube.fail("remove", POD, 403);
@@ -200,7 +206,7 @@ describe("probe pods that are to be removed", () => {
 });
 
 describe("a node that cannot pull the server's image (F39)", () => {
-  it("stops stage network by the kubelet's reason, before anything is stopped", async () => {
+  it("stops stage network with the kubelet's reason, before the server is stopped", async () => {
     const fixture = new StepFixture("network-probe");
     const { kube } = fixture;
     kube.put(STATEFUL_SET, statefulSet(1));

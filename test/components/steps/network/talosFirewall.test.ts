@@ -23,7 +23,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     return { ...context, input: { ...context.input, talos } };
   }
 
-  it("opens both ports on each node that blocks, without a reboot, and finds itself done afterwards", async () => {
+  it("opens both ports on each node that blocks them, without a reboot, and does nothing on a second run", async () => {
     const context = fixture({ "10.0.0.1": CLOSED, "10.0.0.2": CLOSED });
     const { result, observed } = await runPhases(talosFirewall, context);
     assert.equal(result, "done");
@@ -42,13 +42,13 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     assert.equal(talosctl.patched().length, 2);
   });
 
-  it("goes on where a run died between two nodes", async () => {
+  it("patches only the remaining node if an earlier run was killed between two nodes", async () => {
     const context = fixture({ a: { policy: "drop", subnets: SUBNETS }, b: CLOSED });
     assert.equal((await runPhases(talosFirewall, context)).result, "done");
     assert.deepEqual(talosctl.patched(), ["b"]);
   });
 
-  it("ends by one plain run more after a patch whose answer was lost (F2)", async () => {
+  it("completes on the next run if the answer to a patch was lost, without patching a node twice (F2)", async () => {
     const context = fixture({ a: CLOSED, b: CLOSED });
     armFailpoint("talos-firewall", { [FAILPOINT]: "talos-firewall:1:after:lost" });
     await assert.rejects(runPhases(talosFirewall, context), TalosctlError);
@@ -63,7 +63,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
   });
 
   for (const policy of ["accept", "off"] as const) {
-    it(`leaves a node alone whose firewall is ${policy}: a rule would close ports there (F46)`, async () => {
+    it(`does not patch a node whose firewall is "${policy}", because a rule would close ports there (F46)`, async () => {
       const context = fixture({ a: { policy, subnets: [] } });
       const { result, observed } = await runPhases(talosFirewall, context);
       assert.deepEqual([result, observed], ["already-done", { firewalls: { a: "accepts" } }]);
@@ -80,7 +80,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     return error.message;
   }
 
-  it("patches no node when one would not take the rule, and quotes no machine config", async () => {
+  it("patches no node if one of them would reject the rule, and does not print the machine config", async () => {
     const context = fixture({ a: CLOSED, b: { ...CLOSED, refuses: "this change needs a reboot" } });
     const message = await refusal(context);
     assert.match(message, /patch machineconfig on node b: this change needs a reboot \(exit 1\).*\[F44\]/);
@@ -107,7 +107,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     assert.deepEqual(talosctl.patched(), []);
   });
 
-  it("holds no server that is down for a node that is lost since, and whose firewall it has seen (F44)", async () => {
+  it("ignores an unreachable node during the outage, but only if it has checked that node's firewall before (F44)", async () => {
     const step = new StepFixture("talos-firewall").release({}, true).stopped();
     await step.done("talos-firewall", { firewalls: { a: "open", gone: "open" } });
     const { input } = fixture({ a: { policy: "drop", subnets: SUBNETS } });
@@ -119,7 +119,7 @@ describe("step talos-firewall, with a fake talosctl (hazards H4, F44)", () => {
     assert.match(await refusal(on("a", "gone", "new")), /no such node/);
   });
 
-  it("names the missing talosctl and the way without it", async () => {
+  it("says that talosctl is not on PATH, and how to continue without it", async () => {
     const context = fixture({ a: CLOSED });
     process.env["PATH"] = "/nonexistent";
     assert.match(await refusal(context), /no talosctl on PATH; install it, or leave talos\.nodes empty/);
