@@ -22,14 +22,14 @@ async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
 
 const swap = (fixture: StepFixture) => runPhases(rollbackSwap, fixture.with({ rollbackMode: "keep-writes" }));
 
-describe("step rollback-swap where the writes are kept (hazard F67)", () => {
-  it("has its Job carry them back", async () => {
+describe("step rollback-swap, in a rollback that keeps the writes (hazard F67)", () => {
+  it("tells its Job to keep the writes, and records how many entries were kept", async () => {
     const fixture = await stopped(0, { kept: 7 });
     assert.equal((await swap(fixture)).observed["kept"], 7);
     assert.match(JSON.stringify(fixture.kube.writesTo(JOBS, "create")), /"KEEP_WRITES","value":"yes"/);
   });
 
-  it("gives its Job every script that one of them reads in", async () => {
+  it("gives its Job every script that the Job's scripts source", async () => {
     const fixture = await stopped(0, { kept: 7 });
     await swap(fixture);
     const job = fixture.kube.writesTo(JOBS, "create")[0]?.body as V1Job;
@@ -41,7 +41,7 @@ describe("step rollback-swap where the writes are kept (hazard F67)", () => {
     );
   });
 
-  it("lets Raft serve again where they cannot go back, and leaves the way to one node open", async () => {
+  it("restarts the server on Raft if an entry cannot be stored in file storage, and offers the rollback to one node", async () => {
     const fixture = await stopped(21, { problem: "unfit-name" });
     await refuses(
       swap(fixture),
@@ -51,18 +51,18 @@ describe("step rollback-swap where the writes are kept (hazard F67)", () => {
     assert.equal(otherModeRefusal(await fixture.context.journal.entries(), "one-node"), undefined);
   });
 
-  it("lets Raft serve again where the old file storage is damaged, so that the next run does not need it (F18)", async () => {
+  it("restarts the server on Raft if the old file storage is damaged, and says that the next run builds a new one (F18)", async () => {
     const fixture = await stopped(37, { problem: "file-storage-damaged", damagedEntries: 3 });
     await refuses(swap(fixture), "F18", /power failure.*serves from Raft again.*builds a new file storage/s);
   });
 
-  it("ends the outage on Raft if a new trial is due and there is no token (F27)", async () => {
+  it("restarts the server on Raft if a new trial is needed and there is no token (F27)", async () => {
     const { context } = await stopped(26, { problem: "tables-changed" });
     const run = runPhases(rollbackSwap, asColleague(context, { rollbackMode: "keep-writes" }));
     await refuses(run, "F27", /only be copied back with a token.*serves from Raft again.*Log in/s);
   });
 
-  it("starts no server after a Job that was killed: it may have moved files", async () => {
+  it("starts no server if its Job was killed, because the Job may have moved files", async () => {
     const fixture = await stopped(137, {});
     await assert.rejects(swap(fixture), /was killed/);
     assert.deepEqual(fixture.kube.writesTo(SCALE, "mergePatch"), []);
@@ -72,7 +72,7 @@ describe("step rollback-swap where the writes are kept (hazard F67)", () => {
     );
   });
 
-  it("starts no server on values that say file storage already", async () => {
+  it("starts no server after a failed Job if the Helm values already configure file storage", async () => {
     const fixture = (await stopped(24, { problem: "no-space" })).rendered("file");
     await assert.rejects(swap(fixture), /Nothing was moved\. The server is stopped.*\[F33\]/);
     assert.deepEqual(fixture.kube.writesTo(SCALE, "mergePatch"), []);
@@ -83,7 +83,7 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
   const JOB = "openbao-raft-rollback";
   const OTHER_TABLES = [26, { problem: "other-tables" }] as const;
 
-  /** @param onFiles the content of a trial's copy once it is on file storage again */
+  /** @param onFiles the content of the trial's copy after it was converted back to file storage */
   async function rollingBack(onFiles = modelContent()) {
     const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
     await fixture.stopped().done("file-copy", { entries: 10, bytes: 1000 });
@@ -115,7 +115,7 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
     assert.ok((await loadInventory(fixture.kube, "openbao", "rollback"))!.entries.length > 0);
   });
 
-  it("does not run again if that trial loses a secret, and Raft serves again", async () => {
+  it("does not run again if the new trial after a change of mounts loses a secret, and the server restarts on Raft", async () => {
     const onFiles = modelContent();
     delete onFiles.kv1["top"];
     const { fixture, run, names } = await rollingBack(onFiles);

@@ -11,8 +11,8 @@ import {
 } from "../../../support/fixtures/externalFixture";
 import { guardOf } from "../../../support/jobsEnd";
 
-describe("delivery by another tool", () => {
-  it("takes the values back before it stops anything, and guards the old file storage meanwhile (F40)", async () => {
+describe("step rollback-ask-values, when another tool applies the chart", () => {
+  it("waits for the old Helm values before anything is stopped, and fences the old file storage meanwhile (F40)", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     await fixture.done("ask-raft-values");
     fixture.onRaft();
@@ -25,7 +25,7 @@ describe("delivery by another tool", () => {
     [1, false],
     [3, true],
   ] as const)
-    it(`says of ${nodes} node(s) whether clients wait once the values are taken back`, async () => {
+    it(`warns that the old values make OpenBao unavailable only if there are several nodes, here with ${nodes}`, async () => {
       const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied(nodes);
       await fixture.done("ask-raft-values");
       fixture.onRaft();
@@ -34,7 +34,7 @@ describe("delivery by another tool", () => {
       assert.equal(/OpenBao is NOT available until this run has ended/.test(fixture.said.join()), waits);
     });
 
-  it("lifts the guard where the server never left its file storage", async () => {
+  it("removes the guard if the server never left its file storage", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     await fixture.done("ask-raft-values");
     setTimeout(() => fixture.rendered("file"), 50);
@@ -42,7 +42,7 @@ describe("delivery by another tool", () => {
     assert.equal(guardOf(fixture), "none");
   });
 
-  it("says that a stopped server is down, and leaves self-heal off, which would start it on Raft", async () => {
+  it("says that a stopped server is unavailable, and leaves Argo CD's self-heal off, which would start it on Raft", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     fixture.kube.put(APPLICATION, application({ automated: { selfHeal: true } }));
     await pauseSync(fixture.context);

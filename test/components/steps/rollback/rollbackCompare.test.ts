@@ -9,7 +9,10 @@ import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
-/** Back on file storage, with an inventory that was taken of Raft; `later` are steps that were done after that. */
+/**
+ * Returns a server that is back on file storage, with an inventory of Raft. The steps in `later` were done
+ * after that inventory.
+ */
 async function back(...later: string[]): Promise<AnyContext & { content: ModelContent }> {
   const fixture = new StepFixture("rollback-compare");
   const { kube, context } = fixture;
@@ -28,15 +31,15 @@ async function back(...later: string[]): Promise<AnyContext & { content: ModelCo
   };
 }
 
-describe("what a rollback says that it left behind (hazard F67)", () => {
+describe("step rollback-compare, which counts the writes that a rollback discarded (hazard F67)", () => {
   afterEach(() => mock.restoreAll());
 
-  it("is counted by the inventory that it took of Raft", async () => {
+  it("counts them with the inventory that was taken on Raft", async () => {
     const { observed } = await runPhases(rollbackCompare, await back("rollback-swap"));
     assert.deepEqual(observed["leftBehind"], { entries: 0, newerVersions: 0, others: 0 });
   });
 
-  it("includes an overwritten secret that has no versions, but no delete after the rollback", async () => {
+  it("counts an overwritten secret that has no versions, but not a deletion after the rollback", async () => {
     const ctx = await back("rollback-swap");
     const raft = new ModelOpenBao(modelContent());
     raft.content.kv1["top"] = { n: "written on Raft" };
@@ -50,11 +53,11 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
     });
   });
 
-  it("says, too, that transit decrypts the ciphertexts of the cutover again", async () => {
+  it("also reports that transit still decrypts the ciphertexts from the cutover", async () => {
     assert.equal((await runPhases(rollbackCompare, await back())).observed["decrypted"], 1);
   });
 
-  it("is not counted with a token that was made on Raft, and the rollback goes on to its end (F27)", async () => {
+  it("skips the comparison and succeeds if the token is rejected, as a token created on Raft would be (F27)", async () => {
     const ctx = await back();
     const refusing = intercepted(ctx, () => ({ status: 403, body: { errors: ["permission denied"] } }));
     const { result, observed } = await runPhases(rollbackCompare, { ...ctx, bao: refusing });
@@ -66,7 +69,7 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
     ["-cutover", /^not compared: the inventory "cutover" is no longer stored$/],
     ["-key", /^not compared: the HMAC key of the stored inventory is gone$/],
   ] as const)
-    it(`is not counted where somebody has deleted the Secret inventory${gone}, and the rollback goes on to its end`, async () => {
+    it(`skips the comparison and succeeds if somebody has deleted the Secret inventory${gone}`, async () => {
       const ctx = await back();
       await ctx.kube.remove(`/api/v1/namespaces/openbao/secrets/openbao-raft-migration-inventory${gone}`);
       const { result, observed } = await runPhases(rollbackCompare, ctx);
@@ -74,14 +77,14 @@ describe("what a rollback says that it left behind (hazard F67)", () => {
       assert.match(String(observed["note"]), note);
     });
 
-  it("is tried again after any other fault: a connection that was cut is no answer (F7)", async () => {
+  it("fails on a temporary error such as HTTP 503, and succeeds on the next run (F7)", async () => {
     const ctx = await back();
     const cut = intercepted(ctx, () => ({ status: 503, body: { errors: [] } }));
     await assert.rejects(runPhases(rollbackCompare, { ...ctx, bao: cut }), /503/);
     assert.equal((await runPhases(rollbackCompare, ctx)).result, "done");
   });
 
-  it("is not counted by one of before a step forward, when that rollback was called off", async () => {
+  it("does not use the inventory of a cancelled rollback, after which the migration continued", async () => {
     const { observed } = await runPhases(rollbackCompare, await back("follower-1", "rollback-swap"));
     assert.equal(observed["leftBehind"], undefined);
   });
@@ -95,7 +98,7 @@ describe("the comparison after a rollback that keeps the writes", () => {
     return ctx;
   }
 
-  it("counts a client's delete, unless it is strict", async () => {
+  it("counts a client's deletion as deleted and not as lost, unless inventory.strict is set", async () => {
     const ctx = await afterClientDelete();
     const { lost, deleted } = await rollbackCompare.act(ctx);
     assert.deepEqual([lost, deleted], [0, 1]);
@@ -124,7 +127,7 @@ describe("the comparison after a rollback that keeps the writes", () => {
     assert.equal((await rollbackCompare.act(ctx)).added, 0);
   });
 
-  it("stops at missing mounts", async () => {
+  it("fails if mounts are missing", async () => {
     const ctx = await afterClientDelete();
     ctx.content.more = { "GET sys/mounts": {} };
     await assert.rejects(rollbackCompare.act(ctx), /a mount is missing.*Raft's files are kept/);

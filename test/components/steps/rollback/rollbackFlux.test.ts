@@ -8,7 +8,10 @@ import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { printed } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 
-/** A rollback that has ended with all still paused; the user had suspended the HelmRelease before the move. */
+/**
+ * Returns a finished rollback with everything still paused. The user had suspended the HelmRelease before the
+ * migration.
+ */
 async function ended(labels: Record<string, string>): Promise<StepFixture> {
   const fixture = new StepFixture("rollback-flux").release(OLD_VALUES, true).rendered("file");
   await fixture.wrote("pause", "act", { before: { [RELEASE]: { suspend: true } } });
@@ -19,8 +22,8 @@ async function ended(labels: Record<string, string>): Promise<StepFixture> {
   return fixture;
 }
 
-describe("what is paused after a rollback (I1)", () => {
-  it("is told with each run while Git is not proved to say standalone, and stays paused", async () => {
+describe("step rollback-flux (I1)", () => {
+  it("refuses to resume Flux until Git is proven to have the standalone values, and says what stays paused", async () => {
     const fixture = await ended({ "kustomize.toolkit.fluxcd.io/name": "infra" });
     const error = await refusesToAct(rollbackFlux, fixture, "F69");
     assert.match(
@@ -29,17 +32,17 @@ describe("what is paused after a rollback (I1)", () => {
     );
   });
 
-  it("runs again once Git is, and what the user had suspended before the move stays suspended (I38)", async () => {
+  it("removes its pause if no Git source can override the values, but keeps a release suspended that the user had suspended (I38)", async () => {
     const fixture = await ended({});
     const { observed } = await fixture.run(rollbackFlux);
     assert.equal(observed["suspended"], true);
     assert.equal(isMarked(fluxRelease(fixture.kube.peek<HelmRelease>(RELEASE)!)), false);
   });
 
-  it("waits while the server does not serve from its file storage, as in the middle of a move (I1)", () =>
+  it("refuses while the server is not on its file storage, as in the middle of a migration (I1)", () =>
     refusesToAct(rollbackFlux, moved("rollback-flux"), "F72"));
 
-  it("runs again also where a run died after the HelmRelease was given back, and no CronJob yet (F2)", async () => {
+  it("resumes the CronJobs if an earlier run was killed after it had resumed only the HelmRelease (F2)", async () => {
     const fixture = await ended({});
     const release = fixture.kube.peek<HelmRelease>(RELEASE)!;
     fixture.kube.put(RELEASE, { ...release, metadata: { ...release.metadata, annotations: {} } });
@@ -50,12 +53,12 @@ describe("what is paused after a rollback (I1)", () => {
     assert.deepEqual(fixture.kube.peek<{ spec: object }>(path)?.spec, {});
   });
 
-  it("is nothing where somebody resumed it by hand, as the refusal says: the marks stay", async () => {
+  it("has nothing to do if somebody has resumed the HelmRelease by hand, even though the pause annotation remains", async () => {
     const fixture = await ended({ "kustomize.toolkit.fluxcd.io/name": "infra" });
     fixture.kube.patch(RELEASE, { spec: { suspend: false } });
     assert.equal((await fixture.run(rollbackFlux)).result, "already-done");
   });
 
-  it("is nothing where the rollback has resumed all", () =>
+  it("has nothing to do if the rollback has already resumed everything", () =>
     findsDone(rollbackFlux, new StepFixture("rollback-flux").release(OLD_VALUES).rendered("file")));
 });

@@ -12,7 +12,7 @@ import { refuses } from "../../../support/refuses";
 const COPY = keyBackupName({ name: "openbao-unseal", unsealKey: "unseal-key", rootToken: "root-token" });
 const keys = (of: string) => keySecretOf(`unseal-key of ${of}`, `root-token of ${of}`);
 
-/** After a reseed from file storage, with the store of the reseed put aside. */
+/** Returns the state after a reseed from file storage, once the rollback has set the new store aside. */
 async function reseeded(): Promise<{ fixture: StepFixture; context: AnyContext }> {
   const fixture = noServer(moved("rollback-init"));
   fixture.kube.put(`${SECRETS}/${COPY}`, keys("the source"));
@@ -27,15 +27,15 @@ const held = (fixture: StepFixture) => fixture.kube.peek<{ data: object }>(KEY_S
 const copies = (fixture: StepFixture) =>
   fixture.kube.writesTo(SECRETS, "create").map(({ body }) => (body as { data: object }).data);
 
-describe("the way back of an init", () => {
-  it("puts the old keys back, and keeps those of the reseed, the only ones of its store (F26)", async () => {
+describe("step rollback-init", () => {
+  it("restores the old keys to the key Secret, and keeps a copy of the keys of the reseeded store (F26)", async () => {
     const { fixture, context } = await reseeded();
     assert.equal((await runPhases(rollbackInit, context)).result, "done");
     assert.deepEqual(held(fixture), keys("the source").data);
     assert.deepEqual(copies(fixture), [keys("the reseed").data]);
   });
 
-  it("is not done if something overwrites the old keys as soon as they are back (F26)", async () => {
+  it("fails if something overwrites the old keys right after they were restored (F26)", async () => {
     const { fixture, context } = await reseeded();
     fixture.kube.onWrite(
       ({ path }) => path === KEY_SECRET && void fixture.kube.put(path, keys("another store")),
@@ -44,13 +44,13 @@ describe("the way back of an init", () => {
     assert.equal(await context.journal.done("rollback-init"), undefined);
   });
 
-  it("lets a later move initialise its store, which a claim that says kept would forbid (F67)", async () => {
+  it("resets the record of the initialisation, so that a later migration may initialise its own store (F67)", async () => {
     const { fixture, context } = await reseeded();
     await runPhases(rollbackInit, context);
     assert.equal(fixture.kube.peek<{ data: { state: string } }>(CLAIM)?.data.state, "not-made");
   });
 
-  it("finds a death after either write, and does the rest only (F67)", async () => {
+  it("does only the remaining work after a killed run, and nothing on a further run (F67)", async () => {
     const { fixture, context } = await reseeded();
     fixture.kube.put(KEY_SECRET, keys("the source"));
     assert.equal((await runPhases(rollbackInit, context)).result, "done");
@@ -60,7 +60,7 @@ describe("the way back of an init", () => {
     assert.deepEqual(fixture.kube.writes, []);
   });
 
-  it("fills a key Secret that is gone, or that waits for the keys of an init that died (F15)", async () => {
+  it("restores the old keys if the key Secret is missing, or was left empty by a killed initialisation (F15)", async () => {
     for (const now of [undefined, { data: { "unseal-key": "", "root-token": "" } }]) {
       const { fixture, context } = await reseeded();
       if (now === undefined) await fixture.kube.remove(KEY_SECRET);
@@ -70,7 +70,7 @@ describe("the way back of an init", () => {
     }
   });
 
-  it("ends what somebody began by hand, where the server is on file storage (F67)", async () => {
+  it("restores the old keys if somebody has already returned the server to file storage by hand (F67)", async () => {
     const { fixture, context } = await reseeded();
     await fixture.done("rollback-resume");
     await fixture.done("set-aside", { keyCopy: COPY });
@@ -81,7 +81,7 @@ describe("the way back of an init", () => {
     assert.deepEqual(held(fixture), keys("the source").data);
   });
 
-  it("takes no key from a store that may serve (F26)", async () => {
+  it("refuses to replace the keys of a store that may still be serving (F26)", async () => {
     const { fixture, context } = await reseeded();
     await fixture.wrote("rollback-resume", "done");
     await fixture.done("set-aside", { keyCopy: COPY });
@@ -90,7 +90,7 @@ describe("the way back of an init", () => {
     assert.deepEqual(held(fixture), keys("the reseed").data);
   });
 
-  it("stops where the copy is gone, with the key Secret as it was (F26)", async () => {
+  it("fails and leaves the key Secret unchanged if the copy of the old keys is gone (F26)", async () => {
     const { fixture, context } = await reseeded();
     await fixture.kube.remove(`${SECRETS}/${COPY}`);
     await assert.rejects(
@@ -100,7 +100,7 @@ describe("the way back of an init", () => {
     assert.deepEqual(held(fixture), keys("the reseed").data);
   });
 
-  it("writes over no key that came in while it copied (F26)", async () => {
+  it("does not overwrite keys that were written to the key Secret while it made its copy (F26)", async () => {
     const { fixture, context } = await reseeded();
     fixture.kube.onWrite(({ verb, path }) => {
       if (verb !== "create" || path !== SECRETS) return;

@@ -7,17 +7,17 @@ import { comparing } from "../../../support/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
 describe("step rollback-inventory", () => {
-  it("counts what Raft holds anew after one that was called off (hazard F67)", async () => {
+  it("takes a new inventory of Raft after a cancelled rollback, unless the server is already stopped (hazard F67)", async () => {
     const fixture = await moved("rollback-inventory").done("rollback-inventory", { entries: 1 });
     assert.equal((await rollbackInventory.observe(fixture.context)).state, "todo");
     assert.equal((await rollbackInventory.observe(noServer(fixture).context)).state, "done");
   });
 });
 
-describe("what a rollback says that it left behind (hazard F67)", () => {
+describe("the count of the writes that a rollback discards (hazard F67)", () => {
   afterEach(() => mock.restoreAll());
 
-  it("is not counted where Raft takes longer than half a minute: the way back does not wait for it", async () => {
+  it("is skipped if reading Raft takes longer than 30 seconds, so that it does not delay the rollback", async () => {
     const { context } = await comparing();
     let ahead = 0;
     const slow = intercepted(context, ({ path }) => {

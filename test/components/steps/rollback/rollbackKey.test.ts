@@ -14,11 +14,14 @@ import { printed } from "../../../support/printed";
 const COPY = "openbao-unseal-before-reseed";
 const keys = (unsealKey: string) => keySecretOf(unsealKey, "of-a-test");
 
-describe("the keys of the file storage that a reseed is taken back to (F24)", () => {
+describe("the keys of the old file storage, in the rollback of a reseed (F24)", () => {
   const store = sealedStore();
   const other = sealedStore();
 
-  /** Three nodes serve from the new store; the Job finds the old one's entries. */
+  /**
+   * Returns three nodes that serve from the new store. The key proof's Job reads the entries of the old
+   * store.
+   */
   async function reseeded(copied?: string): Promise<{ fixture: StepFixture; context: AnyContext }> {
     const fixture = moved("rollback-key");
     provesKeys(fixture, store);
@@ -29,20 +32,24 @@ describe("the keys of the file storage that a reseed is taken back to (F24)", ()
     return { fixture, context: fixture.on("reseed") };
   }
 
-  it("are proved in their copy, while Raft serves", async () => {
+  it("are read from their backup Secret and proven while Raft still serves", async () => {
     const { context } = await reseeded(store.key);
     assert.deepEqual((await runPhases(rollbackKey, context)).observed, { keys: COPY, terms: 1 });
   });
 
   for (const [title, copied, why] of [
     [
-      "open nothing: the server is not stopped for them",
+      "are refused if they do not unseal the file storage",
       other.key,
       /"openbao-unseal-before-reseed" does not unseal the file storage/,
     ],
-    ["are gone: the server is not stopped either", undefined, /"openbao-unseal-before-reseed" was not found/],
+    [
+      "are reported if their backup Secret is gone",
+      undefined,
+      /"openbao-unseal-before-reseed" was not found/,
+    ],
   ] as const)
-    it(`${title}, and the move can go on`, async () => {
+    it(`${title}, before anything is stopped, so the rollback can be cancelled`, async () => {
       const { fixture, context } = await reseeded(copied);
       const error = await rejection(runPhases(rollbackKey, context));
       assert.match(error.message, why);
@@ -50,14 +57,14 @@ describe("the keys of the file storage that a reseed is taken back to (F24)", ()
       assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "now");
     });
 
-  it("are those of the key Secret where none were held when the store was set aside", async () => {
+  it("are read from the key Secret if no copy was made when the store was set aside", async () => {
     const { fixture, context } = await reseeded();
     await fixture.done("set-aside");
     fixture.kube.put(KEY_SECRET, keys(store.key));
     assert.equal((await runPhases(rollbackKey, context)).observed["keys"], "openbao-unseal");
   });
 
-  it("are asked for no more once the server is back, or Raft is put aside", async () => {
+  it("are no longer needed once the server is back on file storage, or Raft's files are set aside", async () => {
     const back = new StepFixture("rollback-key").release(OLD_VALUES, true).rendered("file");
     assert.equal((await rollbackKey.observe(back.context)).state, "done");
     const { fixture, context } = await reseeded();

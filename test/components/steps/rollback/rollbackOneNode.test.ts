@@ -21,7 +21,7 @@ describe("step rollback-one-node", () => {
     assert.deepEqual(raft.fixture.kube.writesTo(SCALE, "mergePatch"), []);
   });
 
-  it("removes the values of step service-values", async () => {
+  it("removes the Helm values that step service-values added", async () => {
     const raft = await begun();
     await raft.fixture.done("service-values", { added: ["ui.publishNotReadyAddresses"] });
     raft.fixture.kube.patch(RELEASE, {
@@ -32,7 +32,7 @@ describe("step rollback-one-node", () => {
     assert.deepEqual(fluxRelease(raft.fixture.kube.peek(RELEASE)!).values["ui"], { enabled: true });
   });
 
-  it("leaves one member, one pod and values that ask for one, and ends the rollback", async () => {
+  it("leaves one Raft member, one pod and Helm values for one replica, and ends the rollback", async () => {
     const raft = await begun();
     await raft.run(rollbackOneVoter, "one-node");
     assert.deepEqual((await raft.run(rollbackOneNode, "one-node")).observed, { replicas: 1, peers: 1 });
@@ -42,7 +42,7 @@ describe("step rollback-one-node", () => {
       [undefined, undefined],
     );
     assert.equal(wantedReplicas(fluxRelease(kube.peek(RELEASE)!)), 1);
-    // A later follower of the same name has to get its vote.
+    // A later follower with the same name must be able to become a voter.
     assert.equal(raft.held.size, 0);
     const entries = await context.journal.entries();
     assert.deepEqual(

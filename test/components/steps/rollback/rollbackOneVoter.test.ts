@@ -13,7 +13,7 @@ describe("step rollback-one-voter (hazard F67)", () => {
     ["openbao-1", 1],
     ["openbao-2", 1],
   ] as const)
-    it(`leaves openbao-0 as the only voter where ${leader} leads, by ${stepDowns} step-downs`, async () => {
+    it(`leaves openbao-0 as the only voter if ${leader} is the leader, with ${stepDowns} step-downs`, async () => {
       const raft = new VotersFixture(leader);
       const { observed } = await raft.run(rollbackOneVoter);
       assert.deepEqual([observed, raft.voters], [{ voters: 1, leader: "openbao-0" }, ["openbao-0"]]);
@@ -21,27 +21,27 @@ describe("step rollback-one-voter (hazard F67)", () => {
       assert.equal((await raft.run(rollbackOneVoter)).result, "already-done");
     });
 
-  it("takes the vote of a follower that is down first, and so keeps the quorum", async () => {
+  it("first demotes a follower that is down, and so keeps the quorum", async () => {
     const raft = new VotersFixture("openbao-0");
     raft.down.add("openbao-2");
     await raft.run(rollbackOneVoter);
     assert.deepEqual([raft.voters, raft.lostQuorum], [["openbao-0"], false]);
   });
 
-  it("takes no vote while openbao-0 is down (hazard F70)", async () => {
+  it("demotes no follower while openbao-0 is down (hazard F70)", async () => {
     const raft = new VotersFixture("openbao-1");
     raft.down.add("openbao-0");
     await assert.rejects(raft.run(rollbackOneVoter), /openbao-0 is not a healthy voter.*\[F70\]/);
     assert.equal(raft.held.size, 0);
   });
 
-  it("takes no vote by a token without the rights (hazard F27)", async () => {
+  it("refuses a token that lacks the permissions to demote a follower (hazard F27)", async () => {
     const raft = new VotersFixture("openbao-0");
     raft.fixture.servers["openbao-0"]!.capabilities = ["read"];
     await assert.rejects(raft.run(rollbackOneVoter), /\[F27\]/);
   });
 
-  it("goes on without a leader only where no follower has ever voted", async () => {
+  it("passes without a Raft leader only if no follower has ever joined, and never in a rollback to one node", async () => {
     const raft = new VotersFixture("none");
     await noServer(raft.fixture).done("pause");
     assert.equal((await raft.run(rollbackOneVoter)).result, "already-done");

@@ -18,7 +18,7 @@ describe("step rollback-resume", () => {
     await refusesToAct(rollbackResume, fixture, "F72");
   });
 
-  it("leaves Flux paused when nobody can tell what Git says (hazard I1)", async () => {
+  it("leaves Flux paused if the values in Git cannot be checked (hazard I1)", async () => {
     const fixture = await new StepFixture("rollback-resume")
       .release(OLD_VALUES, true)
       .wrote("rollback-begin", "act");
@@ -36,7 +36,7 @@ describe("step rollback-resume", () => {
       .release(OLD_VALUES, true)
       .wrote("rollback-begin", "act", { before: { [RELEASE]: { suspend: true } } });
     const release = fixture.rendered("file").kube.peek<KubeObject & Record<string, unknown>>(RELEASE)!;
-    // Flux looks at no suspended release, so it never says that it has seen the newest generation.
+    // Flux does not reconcile a suspended release, so it never reports the newest generation as observed.
     fixture.kube.put(RELEASE, {
       ...release,
       metadata: { ...release.metadata, generation: 7, annotations: { [PAUSED_ANNOTATION]: "tester" } },
@@ -48,7 +48,7 @@ describe("step rollback-resume", () => {
 });
 
 describe("the inventories, which name every secret, after a rollback", () => {
-  it("are removed with the key of their digests, also where a run died over it, and a new try has another key", async () => {
+  it("are removed together with their HMAC key, even if the first run was killed during the removal", async () => {
     const fixture = await new StepFixture("rollback-resume")
       .release(OLD_VALUES, true)
       .wrote("rollback-begin", "act");

@@ -6,7 +6,7 @@ import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixt
 import { findsDone, refusesToAct } from "../../../support/refuses";
 
 describe("the Jobs of a rollback", () => {
-  it("put a follower's own volume aside, and name it in the journal (hazard I33)", async () => {
+  it("set aside the files on a follower's own volume, and record the claim's UID in the journal (hazard I33)", async () => {
     const fixture = jobsEnd(new StepFixture("rollback-set-aside-1").release(OLD_VALUES), 0, { moved: 2 });
     fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
     await fixture.run(rollbackSetAside);

@@ -9,8 +9,8 @@ import { refusesToAct } from "../../../support/refuses";
 import { jobsEnd } from "../../../support/jobsEnd";
 import { printed, prints } from "../../../support/printed";
 
-describe("a rollback or a restore with a node lost", () => {
-  it("that of openbao-0: two others serve, and are not stopped for a volume that cannot be had (F41)", async () => {
+describe("a rollback after a Kubernetes node has failed", () => {
+  it("refuses to stop the two remaining servers if the failed node is that of openbao-0, whose volume it needs (F41)", async () => {
     const error = await refusesToAct(rollbackStop, await threeNodes("rollback-stop", 0), "F41");
     assert.match(
       printed(error),
@@ -23,10 +23,18 @@ describe("a rollback or a restore with a node lost", () => {
   });
 
   for (const [why, message, stops] of [
-    ["whose volume does not come to another", "2 node(s) had volume node affinity conflict", false],
-    ["which has no place beside the others", "2 node(s) didn't match pod anti-affinity rules", true],
+    [
+      "refuses to stop the servers if the volume of openbao-0 cannot move to another node",
+      "2 node(s) had volume node affinity conflict",
+      false,
+    ],
+    [
+      "stops the servers if only anti-affinity keeps openbao-0 from being scheduled",
+      "2 node(s) didn't match pod anti-affinity rules",
+      true,
+    ],
   ] as const)
-    it(`and openbao-0 forced away from it, ${why} (F41)`, async () => {
+    it(`${why}, after that pod was force-deleted (F41)`, async () => {
       const fixture = await threeNodes("rollback-stop");
       const conditions = [{ type: "PodScheduled", status: "False", reason: "Unschedulable", message }];
       fixture.kube.put(`${PODS}/openbao-0`, { metadata: { name: "openbao-0" }, status: { conditions } });
@@ -34,13 +42,13 @@ describe("a rollback or a restore with a node lost", () => {
       else await refusesToAct(rollbackStop, fixture, "F41");
     });
 
-  it("that of a follower: nobody waits for its pod, which alone leads nothing (F41)", async () => {
+  it("does not wait for the pod of one follower on that node, which cannot become leader alone (F41)", async () => {
     const fixture = jobsEnd(await threeNodes("rollback-stop", 2), 0, { moved: 2 });
     assert.equal((await fixture.run(rollbackStop)).result, "done");
     fixture.servers["openbao-0"]!.up = false;
     assert.equal((await fixture.run(rollbackStop)).result, "already-done");
     assert.equal((await fixture.runAs(rollbackSwap, "rollback-swap")).result, "done");
-    // Its own volume is left alone.
+    // The volume of that follower is left unchanged.
     fixture.kube.put(CLAIM.replace("-1", "-2"), { metadata: { uid: "u2" } });
     await assert.rejects(
       fixture.runAs(rollbackSetAside, "rollback-set-aside-2"),
@@ -48,7 +56,7 @@ describe("a rollback or a restore with a node lost", () => {
     );
   });
 
-  it("and another: the two could still elect a leader, and the wait says what to do (F43)", async () => {
+  it("refuses if two followers are on failed nodes, because they could elect a leader, and says how to force-delete them (F43)", async () => {
     const fixture = await threeNodes("rollback-stop", 1, 2);
     await assert.rejects(
       fixture.run(rollbackStop),
@@ -66,7 +74,7 @@ describe("a rollback or a restore with a node lost", () => {
 });
 
 describe("step rollback-stop", () => {
-  it("stops every pod at once, after the count is 0, and none by force (F58)", async () => {
+  it("scales the StatefulSet to 0 and then deletes all pods at once, without force (F58)", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     fixture.statefulSet(2).pod("openbao-0", "uid-0").pod("openbao-1", "uid-1");
     await fixture.run(rollbackStop);
@@ -81,7 +89,7 @@ describe("step rollback-stop", () => {
     );
   });
 
-  it("finds the pods by the StatefulSet's own selector: the labels have the name of Helm's release", async () => {
+  it("finds the pods by the StatefulSet's selector, whose labels contain the name of the Helm release", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     const set = STATEFUL_SET;
     const labels = { "app.kubernetes.io/instance": "openbao-openbao", component: "server" };
@@ -94,10 +102,10 @@ describe("step rollback-stop", () => {
     assert.ok(fixture.kube.writes.some(({ verb, path }) => verb === "remove" && path.endsWith("/openbao-0")));
   });
 
-  it("does not stop a server that no rollback has paused (hazard I1)", () =>
+  it("does not stop the server before a rollback has begun (hazard I1)", () =>
     refusesToAct(rollbackStop, moved("rollback-stop"), "F72"));
 
-  it("does not stop Raft while the Secret holds another key than the file storage's (F24)", async () => {
+  it("does not stop the servers while the key Secret has a different key than the file storage needs (F24)", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     await fixture.provenKey("aa".repeat(32));
     const { message } = await refusesToAct(rollbackStop, fixture, "F24");

@@ -16,7 +16,7 @@ describe("step rollback-swap", () => {
 describe("the Jobs of a rollback", () => {
   const begun = (step: string) => moved(step).wrote("rollback-begin", "act");
 
-  it("work on the volume of openbao-0 only after a carry that was left running is gone (hazard F22)", async () => {
+  it("start on the volume of openbao-0 only after a leftover copy Job has been removed (hazard F22)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 0, { aside: "t", moved: 2 });
     fixture.kube.put(`${JOBS}/openbao-raft-carry`, { metadata: { name: "openbao-raft-carry" } });
     const { observed } = await fixture.run(rollbackSwap);
@@ -37,23 +37,23 @@ describe("the Jobs of a rollback", () => {
     assert.equal(await fixture.context.journal.done("rollback-swap"), undefined);
   });
 
-  it("say how to stay on Raft where they refuse, and the journal lets the gate agree (hazard F68)", async () => {
+  it("fail with the commands for staying on Raft, and the rollback can then be cancelled (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0", "openbao-1", "openbao-2"] });
-    // A second try found the last one only.
+    // A second attempt found only the last pod.
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0"] });
     const remedy = /Nothing was moved.*-n openbao scale statefulset openbao --replicas=3.*:rollback false/s;
     await refuses(fixture.run(rollbackSwap), "I18", remedy);
     assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "when-serving");
   });
 
-  it("say so of a cluster that somebody had scaled to 0 before, too: one of three has no quorum (hazard F68)", async () => {
+  it("fail with the command to scale back to three replicas even if somebody had already scaled the cluster to 0 (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
     for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
     await refuses(fixture.run(rollbackSwap), "I18", /scale statefulset openbao --replicas=3/);
   });
 
-  it("point to the rollback that keeps every write where the old file storage is damaged (F18)", async () => {
+  it("recommend the rollback that keeps the writes if the old file storage is damaged (F18)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 37, { damagedEntries: 3 });
     await refuses(
       fixture.run(rollbackSwap),

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { assertReadyToKeepWrites } from "../../../../components/steps/rollback/rollbackTrial";
 import { VotersFixture } from "../../../support/fixtures/votersFixture";
 
-describe("the last look before a rollback that keeps the writes stops the servers (hazard F67)", () => {
-  it("refuses where a follower has its vote again", async () => {
+describe("the last check before a rollback that keeps the writes stops the servers (hazard F67)", () => {
+  it("refuses if a follower has become a voter again", async () => {
     const { fixture } = new VotersFixture("openbao-0");
     await fixture.done("rollback-one-voter", { voters: 1 });
     await assert.rejects(

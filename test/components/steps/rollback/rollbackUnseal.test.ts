@@ -13,7 +13,7 @@ describe("step rollback-unseal", () => {
     assert.deepEqual(fixture.kube.writesBesideJournal(), []);
   });
 
-  it("holds when the cluster id is not the one of before (hazard I28)", async () => {
+  it("fails if the cluster id differs from the one before the migration (hazard I28)", async () => {
     const fixture = await new StepFixture("rollback-unseal")
       .release(OLD_VALUES, true)
       .done("inventory-cutover", {

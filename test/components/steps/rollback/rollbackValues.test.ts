@@ -12,14 +12,14 @@ describe("step rollback-values", () => {
   it("starts no server before Raft's files are put aside (hazard F40)", () =>
     refusesToAct(rollbackValues, noServer(moved("rollback-values")), "F72"));
 
-  it("gives the owned values back as they were, and touches no other", async () => {
+  it("restores the Helm values that the migration changed, and leaves all others unchanged", async () => {
     const fixture = noServer(await moved("rollback-values").done("rollback-swap"));
     const live = {
       server: { ...RAFT_VALUES.server, standalone: { enabled: false, config: "x" }, logLevel: "info" },
     };
     annotated(fixture.release(live, true), valuesRecord(fluxRelease({ spec: { values: OLD_VALUES } })));
     fixture.kube.onWrite(({ path, body }) => {
-      // Flux applies what it is resumed for.
+      // Flux applies the values once it is resumed.
       if (path === RELEASE && JSON.stringify(body).includes('"suspend":false')) fixture.rendered("file");
     });
     fixture.kube.patch(RELEASE, { status: { observedGeneration: 99 } });
@@ -33,9 +33,9 @@ describe("step rollback-values", () => {
 
   for (const [when, storage, replicas] of [
     ["before Flux applied them", "raft", 0],
-    ["after it", "file", 1],
+    ["after Flux applied them", "file", 1],
   ] as const) {
-    it(`goes on where a run died while Flux was let to apply the old values, ${when} (hazards F53, F67)`, async () => {
+    it(`completes if a run was killed while Flux was resumed for the old values, ${when} (hazards F53, F67)`, async () => {
       const fixture = noServer(await moved("rollback-values").done("rollback-swap")).statefulSet(replicas);
       const open = {
         [APPLYING_ANNOTATION]: "a dead run",
