@@ -16,12 +16,13 @@ describe("cleanup is refused (hazard F38)", () => {
     return fixture.done("compare-verify", { lost: 0, regressed: 0 });
   };
 
-  it("without the volume's name", () => refusesToAct(cleanupFileData, moved("cleanup-file-data"), "F62"));
-  it("with another volume's name", () =>
+  it("if the config does not name the volume", () =>
+    refusesToAct(cleanupFileData, moved("cleanup-file-data"), "F62"));
+  it("if the config names another volume", () =>
     refusesToAct(cleanupFileData, named(moved("cleanup-file-data"), "data-openbao-1"), "F62"));
-  it("before the move has landed", () =>
+  it("before the migration has landed", () =>
     refusesToAct(cleanupFileData, named(moved("cleanup-file-data"), "data-openbao-0"), "F72"));
-  it("without a comparison in which nothing is lost", async () => {
+  it("if the comparison in stage verify found a lost item", async () => {
     const fixture = await named(moved("cleanup-file-data"), "data-openbao-0").done("resume");
     await refusesToAct(
       cleanupFileData,
@@ -34,7 +35,7 @@ describe("cleanup is refused (hazard F38)", () => {
 });
 
 describe("the removal of the old file storage (hazard F38)", () => {
-  /** Three unsealed voters after stage land. */
+  /** Returns a cluster with three unsealed voters after stage land. */
   async function healthy(): Promise<StepFixture> {
     const fixture = moved("cleanup-file-data").statefulSet(3).threeVoters();
     Object.assign(fixture.context.input, { cleanup: { fileData: "data-openbao-0" } });
