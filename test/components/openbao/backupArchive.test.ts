@@ -11,7 +11,7 @@ const sha256 = (text: string) => createHash("sha256").update(text).digest("hex")
 const NAMES = ["core/_keyring", "logical/1/_grüße und", `logical/1/${"x".repeat(200)}/_y`];
 const MANIFEST = NAMES.map((name) => `${sha256(name)}  ${name}\n`).join("");
 
-needs("tar").describe("a backup file is compared with the copy's manifest (hazard I18)", () => {
+needs("tar").describe("the comparison of a backup file with the backup copy's manifest (hazard I18)", () => {
   const top = tempFolder("archive");
 
   function packed(change: (backup: string) => void = () => undefined): string {
@@ -27,7 +27,7 @@ needs("tar").describe("a backup file is compared with the copy's manifest (hazar
   }
   const problemOf = async (file: string) => String(await archiveProblem(file, sha256(MANIFEST)));
 
-  it("and passes with long names, and names that are not ASCII", async () =>
+  it("passes with long names, and with names that are not ASCII", async () =>
     assert.equal(await archiveProblem(packed(), sha256(MANIFEST)), undefined));
 
   for (const [title, change, words] of [
@@ -43,9 +43,9 @@ needs("tar").describe("a backup file is compared with the copy's manifest (hazar
       /manifest in the backup file differs/,
     ],
   ] as const)
-    it(`and fails with ${title}`, async () => assert.match(await problemOf(packed(change)), words));
+    it(`fails if the file has ${title}`, async () => assert.match(await problemOf(packed(change)), words));
 
-  it("and fails wherever it is cut off", async () => {
+  it("fails if the file is truncated at any point", async () => {
     const file = packed();
     const whole = readFileSync(file);
     for (const length of [0, 20, whole.length >> 1, whole.length - 1]) {

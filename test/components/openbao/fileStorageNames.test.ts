@@ -19,10 +19,10 @@ describe("the keys of Raft that file storage cannot hold (hazard F67)", () => {
     [["deep/x", "deep/_x/y/z"], "deep/_x/y/z"],
     [["x", "_x.temp/y"], "_x.temp/y"],
   ] as const)
-    it(`finds ${JSON.stringify(found.slice(0, 20))} of ${Buffer.byteLength(found)} bytes among ${names.length}`, () =>
+    it(`include ${JSON.stringify(found.slice(0, 20))} (${Buffer.byteLength(found)} bytes), in a list of ${names.length} key(s)`, () =>
       assert.deepEqual(unfit(...names), [found]));
 
-  it("takes what only looks like those", () => {
+  it("do not include names that only resemble such keys, or are just within the length limit", () => {
     const names = [
       "a.b",
       ".hidden",
@@ -38,7 +38,7 @@ describe("the keys of Raft that file storage cannot hold (hazard F67)", () => {
     assert.deepEqual(unfit(...names), []);
   });
 
-  it("says nothing of a name in its reason", () => {
+  it("are reported with a reason that does not contain the key's name", () => {
     const [one] = unfitKeys(["logical/m/payroll..2026"]);
     assert.doesNotMatch(one!.why, /payroll/);
   });

@@ -5,7 +5,7 @@ import type { OpenBao, OpenBaoReply } from "../../../components/openbao/openBaoC
 const CHILDREN = { "a/": { id: "aaa", uuid: "u-a" }, "a/b/": { id: "bbb", uuid: "u-b" } };
 const mountIn = (namespace: string) => JSON.stringify({ path: "kv/", namespace_id: namespace });
 
-/** A server's raw storage, with two namespaces, the second in the first. */
+/** Imitates a server's raw storage with two namespaces, of which the second is inside the first. */
 function serverWith(entries: Record<string, string>): { bao: OpenBao; storage: Map<string, string> } {
   const storage = new Map(Object.entries(entries));
   const namespaces = (parent: string): OpenBaoReply => {
@@ -41,7 +41,7 @@ function serverWith(entries: Record<string, string>): { bao: OpenBao; storage: M
 }
 
 describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for the first time (openbao#3921)", () => {
-  it("are put where each namespace looks for them, and its old tables go", async () => {
+  it("are moved into their own namespaces, whose old tables are deleted", async () => {
     const { bao, storage } = serverWith({
       "core/mounts/m-root": mountIn("root"),
       "core/mounts/m-a": mountIn("aaa"),
@@ -57,7 +57,7 @@ describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for th
     });
   });
 
-  it("are left alone where the server has put them there itself", async () => {
+  it("are left unchanged if the server has already stored them in their own namespaces", async () => {
     const sound = { "core/mounts/m-root": mountIn("root"), "namespaces/u-a/core/mounts/m-a": mountIn("aaa") };
     const { bao, storage } = serverWith(sound);
     assert.equal(await repairMountTables(bao, "token"), 0);

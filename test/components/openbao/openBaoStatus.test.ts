@@ -29,7 +29,7 @@ async function failureAt(port: number): Promise<OpenBaoUnreachable> {
 }
 
 describe("a node that gives no answer (hazard I3)", () => {
-  it("is busy when it takes the connection and says nothing, and not when nothing listens", async () => {
+  it("counts as busy if it accepts the connection and stays silent, but not if nothing listens", async () => {
     const sockets = new Set<Socket>();
     const server = createServer((socket) => sockets.add(socket)).listen(0, "127.0.0.1");
     await once(server, "listening");
@@ -46,7 +46,7 @@ describe("a node that gives no answer (hazard I3)", () => {
     "a transfer": (bao) => bao.stream("GET", "/v1/sys/storage/raft/snapshot", { token: "t", timeoutMs: 100 }),
   };
   for (const [title, call] of Object.entries(calls))
-    it(`is busy when its port-forward never opens: ${title} ends at its bound`, async () => {
+    it(`counts as busy if its port-forward never opens, once ${title} reaches its time limit`, async () => {
       const agent = streamAgent("openbao-0:8200", () => new Promise(() => undefined));
       const error: unknown = await call(openBaoOver(agent, "openbao-0")).catch((thrown: unknown) => thrown);
       assert.ok(error instanceof OpenBaoUnreachable && isBusy(error), String(error));
@@ -61,21 +61,21 @@ describe("a node that answers its seal status with an error, as 2.6 does for a m
     request: () => Promise.resolve(times-- > 0 ? { status: 500, body: {} } : { status: 200, body: seal }),
   });
 
-  it("is waited for", async () => {
+  it("is polled until it gives a valid status", async () => {
     assert.equal((await settledStatus(failing(1), 5))?.initialized, true);
     const look = async () => ({ value: await sealStatusIfUp(bao) });
     const bao = failing(1);
     assert.equal((await until("its status", 5, look))?.initialized, true);
   });
 
-  it("is told with that error once the time is over, and not taken for absent", () =>
+  it("is reported with that error after the time limit, and is not treated as absent", () =>
     assert.rejects(settledStatus(failing(Infinity), 0), /openbao-1: seal-status answered HTTP 500/));
 });
 
-describe("a reply that is cut in the middle is none, whatever its status says (F14)", () => {
+describe("a reply that is cut off in the middle, despite status 200 (F14)", () => {
   const half = '{"initialized":true';
   const replies: Record<string, string> = {
-    "of a known length": `content-length: 100\r\n\r\n${half}`,
+    "with a Content-Length": `content-length: 100\r\n\r\n${half}`,
     "in chunks": `transfer-encoding: chunked\r\n\r\n${half.length.toString(16)}\r\n${half}\r\n`,
   };
   const calls: Record<string, (bao: StreamingOpenBao) => Promise<unknown>> = {
@@ -85,7 +85,7 @@ describe("a reply that is cut in the middle is none, whatever its status says (F
   };
   for (const [kind, reply] of Object.entries(replies))
     for (const [title, call] of Object.entries(calls))
-      it(`${title}, a reply ${kind}`, async () => {
+      it(`makes ${title} fail as unreachable, if it is sent ${kind}`, async () => {
         const server = createServer((socket) =>
           socket.once("data", () => socket.end(`HTTP/1.1 200 OK\r\n${reply}`)),
         ).listen(0, "127.0.0.1");
@@ -101,12 +101,12 @@ describe("a reply that is cut in the middle is none, whatever its status says (F
       });
 });
 
-describe("a snapshot that stops coming in the middle (F14)", () => {
+describe("a snapshot download that stops in the middle (F14)", () => {
   for (const [how, says] of [
     ["goes silent", /not done within 300 ms/],
     ["loses its port-forward", /lost connection to pod/],
   ] as const)
-    it(`fails as a call does, and ends no process, where the node ${how}`, async () => {
+    it(`fails with OpenBaoUnreachable instead of crashing the process, if the node ${how}`, async () => {
       const stream = new PodSocket();
       const sent: Buffer[] = [];
       stream.attach({
@@ -140,7 +140,7 @@ describe("the error of a connection that is cut", () => {
     "/v1/sys/seal-status": "/v1/sys/seal-status",
   };
   for (const [path, shown] of Object.entries(told))
-    it(`tells ${shown}, and no name of a policy, a mount or a secret`, async () => {
+    it(`shows the path as ${shown}, without the name of a policy, a mount or a secret`, async () => {
       const agent = streamAgent("openbao-0:8200", () => Promise.reject(new Error("cut")));
       await assert.rejects(openBaoOver(agent, "openbao-0").request("LIST", path), ({ message }: Error) =>
         message.startsWith(`openbao-0: LIST ${shown}: `),

@@ -20,7 +20,7 @@ const NAME = "openbao-1.openbao-internal";
 const SECRET = "/api/v1/namespaces/openbao/secrets/bao-ca";
 const tls = tlsSchema.parse({ caSecret: "bao-ca" });
 
-describe("OpenBao behind a TLS listener (hazard F61)", () => {
+describe("a request to a server with a TLS listener (hazard F61)", () => {
   let pki: TestCertificates;
   let other: TestCertificates;
   before(() => {
@@ -31,7 +31,7 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
   const answer: http.RequestListener = (_request, response) => response.end('{"sealed":false}');
   const withTls = (pair: TestPair) => listen(https.createServer({ ...pair }, answer));
 
-  /** Asks as the program does, with a plain socket in place of the port-forward. */
+  /** Sends a request as the program does, with a plain socket instead of the port-forward. */
   async function ask(...asked: Parameters<typeof reply>): Promise<unknown> {
     return (await reply(...asked)).body;
   }
@@ -57,11 +57,11 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
     assert.match(error.message, why);
   }
 
-  it("answers when the CA of the Secret signed a certificate with the pod's own name", async () => {
+  it("succeeds if the Secret's CA signed a certificate with the pod's own name", async () => {
     assert.deepEqual(await ask(await withTls(pki.signed("pod", `DNS:${NAME}`))), { sealed: false });
   });
 
-  it("answers by a wildcard for the servers' names, as bao takes it, and Node alone does not", async () => {
+  it("accepts the wildcard *.openbao-internal, as bao does and Node by default does not", async () => {
     const port = await withTls(pki.signed("all", "DNS:*.openbao-internal,DNS:localhost"));
     assert.deepEqual(await ask(port), { sealed: false });
     await refused(
@@ -70,35 +70,35 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
     );
   });
 
-  it("shows the names in its certificate, by which the other servers will be judged (I53)", async () => {
+  it("returns the names in the certificate, against which the other servers' names are checked (I53)", async () => {
     const { certificateNames } = await reply(await withTls(pki.signed("two", `DNS:${NAME},DNS:b.example`)));
     assert.equal(certificateNames, `DNS:${NAME}, DNS:b.example`);
   });
 
-  it("answers when another CA has signed the one of the Secret, as for bao and retry_join", async () => {
+  it("succeeds if the Secret has an intermediate CA, as bao and retry_join do", async () => {
     const issuing = new TestCertificates(pki);
     const port = await withTls(issuing.signed("pod", `DNS:${NAME}`));
     assert.deepEqual(await ask(port, tls, issuing.ca), { sealed: false });
   });
 
-  it("answers by the configured name where the certificate has none of the pod", async () => {
+  it("succeeds only with the configured serverName if the certificate lacks the pod's name", async () => {
     const port = await withTls(pki.signed("service", "DNS:bao.example"));
     await refused(port, /TLS with the server "openbao-1\.openbao-internal" failed: .*altnames.*\[F61\]/);
     assert.deepEqual(await ask(port, { ...tls, serverName: "bao.example" }), { sealed: false });
   });
 
-  it("gives no answer from a server that another CA signed", async () => {
+  it("fails if another CA signed the server's certificate", async () => {
     await refused(
       await withTls(other.signed("stranger", `DNS:${NAME}`)),
       /unable to get local issuer certificate/,
     );
   });
 
-  it("gives no answer from a server whose certificate has ended", async () => {
+  it("fails if the server's certificate has expired", async () => {
     await refused(await withTls(pki.signed("ended", `DNS:${NAME}`, -1)), /expired/);
   });
 
-  it("checks the certificate though the environment says not to", async () => {
+  it("verifies the certificate even with NODE_TLS_REJECT_UNAUTHORIZED=0", async () => {
     process.env["NODE_TLS_REJECT_UNAUTHORIZED"] = "0";
     try {
       await refused(
@@ -122,11 +122,11 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
     assert.equal(asked, 0);
   });
 
-  it("names the Secret when it holds no certificate", async () => {
+  it("fails with the Secret's name if that Secret contains no certificate", async () => {
     await refused(1, /key "ca\.crt" of Secret openbao\/bao-ca contains no certificate/, tls, "no PEM");
   });
 
-  it("reads the CA again after a failure, and once for all connections otherwise", async () => {
+  it("reads the CA again after a failed read, and otherwise only once for all connections", async () => {
     const kube = new FakeKube();
     const trust = podTrust(kube, { namespace: "openbao", release: "openbao", tls }, POD)!;
     await assert.rejects(trust(), { status: 404 });
@@ -136,7 +136,7 @@ describe("OpenBao behind a TLS listener (hazard F61)", () => {
     assert.equal(kube.reads.filter((path) => path === SECRET).length, 2);
   });
 
-  it("speaks no TLS where the config does not ask for it", () => {
+  it("uses no TLS if the stack's config has no tls settings", () => {
     const server = { namespace: "openbao", release: "openbao" };
     assert.equal(podTrust(new FakeKube(), server, POD), undefined);
   });

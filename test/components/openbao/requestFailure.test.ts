@@ -10,7 +10,7 @@ import { classifyFailure } from "../../../components/openbao/requestFailure";
 import { listen } from "../../support/cleanUp";
 import { TestCertificates } from "../../support/fixtures/testCertificates";
 
-/** Why a real listener on loopback gives no seal status. */
+/** Requests the seal status from a real listener on loopback, and returns the classified failure. */
 async function silenceAt(server: http.Server, trust?: PodTls) {
   const port = await listen(server);
   const agent = streamAgent("the test's server", async () => {
@@ -23,12 +23,12 @@ async function silenceAt(server: http.Server, trust?: PodTls) {
     .finally(() => bao.close());
 }
 
-describe("why a server gave no answer", () => {
+describe("the classification of a failed request", () => {
   let ours: TestCertificates;
   before(() => void (ours = new TestCertificates()));
   const trust = () => ({ ca: ours.ca, servername: "openbao" });
 
-  it("has the DNS names of a certificate that lacks the expected one", async () => {
+  it("lists the DNS names of a certificate that lacks the expected name", async () => {
     const pair = ours.signed("other", "DNS:Safe.example.org,DNS:*.safe,IP:127.0.0.1");
     assert.deepEqual(await silenceAt(https.createServer(pair), trust()), {
       kind: "certificate-name",
@@ -36,17 +36,17 @@ describe("why a server gave no answer", () => {
     });
   });
 
-  it("offers no name of a certificate that another CA has signed", async () => {
+  it("reports a certificate from another CA as untrusted, without its names", async () => {
     const pair = new TestCertificates().signed("foreign", "DNS:other");
     assert.deepEqual(await silenceAt(https.createServer(pair), trust()), { kind: "certificate-untrusted" });
   });
 
-  it("tells an expired certificate", async () => {
+  it("recognises an expired certificate", async () => {
     const pair = ours.signed("expired", "DNS:openbao", -1);
     assert.deepEqual(await silenceAt(https.createServer(pair), trust()), { kind: "certificate-expired" });
   });
 
-  it("leaves no connection open to a server that froze before the TLS handshake", async () => {
+  it("reports a timeout if the server froze before the TLS handshake, and closing the client closes that connection", async () => {
     const frozen = new PassThrough().pause();
     frozen._write = (_chunk, _encoding, done) => done();
     const bao = openBaoOver(
@@ -61,11 +61,11 @@ describe("why a server gave no answer", () => {
     assert.equal(frozen.destroyed, true);
   });
 
-  it("tells a listener without TLS", async () => {
+  it("recognises a listener without TLS", async () => {
     assert.deepEqual(await silenceAt(http.createServer(), trust()), { kind: "listener-has-no-tls" });
   });
 
-  it("takes status 400 for Go's answer to plain HTTP on a TLS port", async () => {
+  it("treats status 400 as Go's answer to plain HTTP on a TLS port", async () => {
     const server = http.createServer((_request, response) => response.writeHead(400).end());
     assert.deepEqual(await silenceAt(server), { kind: "listener-has-tls" });
   });

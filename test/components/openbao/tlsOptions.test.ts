@@ -11,7 +11,7 @@ function caFileOf(secret: V1SecretVolumeSource, mount: Partial<V1VolumeMount> = 
 }
 
 describe("the TLS options of a command in the server's pod", () => {
-  it("verify the pod's name, or the configured name, and are skipped only without a CA file", () => {
+  it("verify the pod's name or the configured name, and skip the verification only if there is no CA file", () => {
     const server = { namespace: "ns", release: "bao" };
     assert.deepEqual(tlsOptions(server, "bao-1", "/ca"), []);
     assert.deepEqual(tlsOptions({ ...server, tls: TLS }, "bao-1", undefined), ["-tls-skip-verify"]);
@@ -25,7 +25,7 @@ describe("the TLS options of a command in the server's pod", () => {
     );
   });
 
-  it("find the CA in a whole Secret, under another name, and as a single file", () => {
+  it("find the CA file in a fully mounted Secret, under a renamed key, and in a subPath mount", () => {
     assert.equal(caFileOf({ secretName: "ca" }), "/tls/ca.crt");
     assert.equal(
       caFileOf({ secretName: "ca", items: [{ key: "ca.crt", path: "root.pem" }] }),

@@ -29,7 +29,7 @@ describe("the cache in the Raft config (F118)", () => {
     ["HCL that enables it", `disable_cache = false\n${HCL}`, "enabled"],
     ["a map that enables it", { ...MAP, disable_cache: false }, "enabled"],
   ] as const)
-    it(`is ${setting}, by one setting, for ${title}`, () => {
+    it(`is ${setting}, with exactly one disable_cache setting, if the source config is ${title}`, () => {
       const made = raftConfig(source, { ...NAMES, disablesCache: true });
       assert.deepEqual(
         [cacheSetting(made), JSON.stringify(made).match(/disable_cache/gi)?.length],
@@ -57,7 +57,7 @@ describe("the cache in the Raft config (F118)", () => {
     ["without", {}, TRANSIT],
     ["with", TRANSIT, {}],
   ] as const)
-    it(`a config that was deployed ${title} this setting and max_entry_size stays, also in Git`, async () => {
+    it(`stays as it was deployed, ${title} disable_cache and max_entry_size, in the cluster and in Git, even if the store's needs change`, async () => {
       const fixture = standaloneFixture();
       const file = stringify(fluxRelease(fixture.kube.peek(RELEASE)!).values);
       const runningConfig = await target(then);

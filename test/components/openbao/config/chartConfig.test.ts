@@ -11,7 +11,7 @@ import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 const NAMES = { release: "openbao", namespace: "openbao", replicas: 3 };
 const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
 const MAP = { ui: true, storage: { file: { path: "/d" } }, listener: { tcp: { tls_disable: 1 } } };
-/** The same as the API server gives it back. */
+/** The same map with sorted keys, as the API server returns it. */
 const SORTED = { listener: MAP.listener, storage: MAP.storage, ui: true };
 
 type Values = { server: { standalone: { config?: unknown }; ha?: { config: unknown } } };
@@ -39,7 +39,7 @@ function landed(values: Values): unknown {
 }
 
 describe("the server config in the form that the chart takes", () => {
-  it("is text for a map: the chart fails to render a map beside the default server.ha.config", async () => {
+  it("is JSON text if the source is a map, because the chart cannot render a map beside the default server.ha.config", async () => {
     const text = await live(valuesOf(SORTED));
     assert.equal(typeof text, "string");
     assert.deepEqual(Object.keys(JSON.parse(String(text)) as object), [
@@ -51,15 +51,15 @@ describe("the server config in the form that the chart takes", () => {
     ]);
   });
 
-  it("is the same in Git, whose keys stand in another order than the API server's", async () => {
+  it("is the same in Git and in the cluster, although their keys are in a different order", async () => {
     assert.equal(landed(valuesOf(MAP)), await live(valuesOf(SORTED)));
   });
 
   for (const [title, ha] of [
     ["a map", {}],
-    ["null, which takes the default away", null],
+    ["null, which removes the default", null],
   ]) {
-    it(`is a map beside a server.ha.config that is ${String(title)}, on both sides`, async () => {
+    it(`is a map, in Git and in the cluster, if server.ha.config is ${String(title)}`, async () => {
       const map = (await live(valuesOf(SORTED, ha))) as { storage: object };
       assert.deepEqual(Object.keys(map.storage), ["raft"]);
       assert.deepEqual(landed(valuesOf(MAP, ha)), map);
@@ -67,7 +67,7 @@ describe("the server config in the form that the chart takes", () => {
     });
   }
 
-  it("is the same in Git, where a user wrote the chart's default out that the live values leave out (F69)", async () => {
+  it("is the same in Git and in the cluster if only Git spells out the chart's default config (F69)", async () => {
     // The chart renders an empty line before the text, and none at its end.
     const map = { data: { "extraconfig-from-values.hcl": `\n${HCL.trimEnd()}` } };
     const get = (path: string) =>
@@ -82,7 +82,7 @@ describe("the server config in the form that the chart takes", () => {
     ["HCL beside a map in server.ha.config", valuesOf(HCL, {}), /HCL text, but server\.ha\.config/],
   ];
   for (const [title, values, message] of refused) {
-    it(`refuses ${title}, and the gate sees it before anything is stopped`, async () => {
+    it(`is refused for ${title}, and the gate reports that before anything is stopped`, async () => {
       await assert.rejects(live(values), message);
       assert.notEqual(serverConfigView(fluxRelease(releaseOf(values)), undefined, NAMES)?.fault, undefined);
     });

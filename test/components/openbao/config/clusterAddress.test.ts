@@ -26,19 +26,19 @@ function problemsOf(first: Listener, ...others: Listener[]): (string | undefined
   return configs.map(unreachableListener);
 }
 
-describe("the cluster port (I15)", () => {
+describe("Raft's cluster port (I15)", () => {
   const refused: Record<string, readonly [RegExp, Listener, ...Listener[]]> = {
-    "an earlier cluster_address": [
+    "an earlier listener whose cluster_address takes that port on loopback": [
       /earlier listener .* 127\.0\.0\.1:8201/,
       ["127.0.0.1:8300", "127.0.0.1:8201"],
       API,
     ],
-    "no cluster address on that port": [
+    "no cluster_address on that port": [
       /no listener has a cluster_address/,
       ["0.0.0.0:8300"],
       ["127.0.0.1:8200"],
     ],
-    "a template with another port": [
+    "a templated cluster_address on another port": [
       /no listener has a cluster_address/,
       ["[::]:8200", "${IP}:8202"],
       ["127.0.0.1:8300"],
@@ -52,20 +52,23 @@ describe("the cluster port (I15)", () => {
       [`${host}:8201`],
     ];
   for (const [title, [expected, ...listeners]] of Object.entries(refused))
-    it(`is refused with ${title}`, () => {
+    it(`is reported as unreachable with ${title}`, () => {
       for (const problem of problemsOf(...listeners)) assert.match(problem ?? "", expected);
     });
 
   const accepted: Record<string, readonly [Listener, ...Listener[]]> = {
     "a listener on another port": [API, ["0.0.0.0:8202"]],
     "a collision on a port that Raft does not use": [API, ["0.0.0.0:8300"], ["0.0.0.0:8301"]],
-    "a later cluster_address, which fails to bind in Raft's place": [
+    "a later listener whose cluster_address has the same port, and so fails to bind": [
       API,
       ["127.0.0.1:8300", "127.0.0.1:8201"],
     ],
-    "loopback next to the pod's address": [["POD_IP:8200", "POD_IP:8201"], ["127.0.0.1:8201"]],
+    "a listener on loopback while Raft uses the pod's address": [
+      ["POD_IP:8200", "POD_IP:8201"],
+      ["127.0.0.1:8201"],
+    ],
   };
   for (const [title, listeners] of Object.entries(accepted))
-    it(`is free with ${title}`, () =>
+    it(`is accepted with ${title}`, () =>
       assert.deepEqual(problemsOf(...listeners), [undefined, undefined, undefined]));
 });

@@ -28,23 +28,23 @@ function cluster(): FakeKube {
     .put(`${NS}/configmaps/more`, { data: { "later.hcl": LATER } });
 }
 
-describe("the config files that a server is started with besides the chart's own", () => {
+describe("the config files that a server loads besides the chart's own", () => {
   const secret = { secret: { secretName: "more" } };
   const found: Record<string, [set: object, files: object[]]> = {
-    "none, as the chart has it": [started("-log-level=debug", secret), []],
-    "a file of a Secret": [started("-config=/more/a.hcl", secret), [{ path: "/more/a.hcl", text: MORE }]],
-    "a flag in quotes, with a space": [
+    "nothing if the server has no further -config flag": [started("-log-level=debug", secret), []],
+    "a file from a Secret": [started("-config=/more/a.hcl", secret), [{ path: "/more/a.hcl", text: MORE }]],
+    "a file whose flag has a space and a quoted path": [
       started(`--config "/more/a.hcl"`, secret),
       [{ path: "/more/a.hcl", text: MORE }],
     ],
-    "a folder, of which the server takes the .hcl and .json files": [
+    "the .hcl and .json files of a folder": [
       started("-config=/more", secret),
       [
         { path: "/more/a.hcl", text: MORE },
         { path: "/more/b.json", text: "{}" },
       ],
     ],
-    "a key of a ConfigMap under another name, mounted alone": [
+    "a renamed key of a ConfigMap that is mounted with subPath": [
       started(
         "-config=/x.hcl",
         { configMap: { name: "more", items: [{ key: "later.hcl", path: "sub/y.hcl" }] } },
@@ -52,7 +52,7 @@ describe("the config files that a server is started with besides the chart's own
       ),
       [{ path: "/x.hcl", text: LATER }],
     ],
-    "both of a projected volume": [
+    "files from both sources of a projected volume": [
       started("-config=/more/a.hcl -config=/more/later.hcl", {
         projected: { sources: [{ secret: { name: "more" } }, { configMap: { name: "more" } }] },
       }),
@@ -61,17 +61,23 @@ describe("the config files that a server is started with besides the chart's own
         { path: "/more/later.hcl", text: LATER },
       ],
     ],
-    "one that an injector writes": [started("-config=/vault/x.hcl", secret), [{ path: "/vault/x.hcl" }]],
-    "one in no such volume": [started("-config=/more/x.hcl", { emptyDir: {} }), [{ path: "/more/x.hcl" }]],
+    "a file that an injector writes, but without its text": [
+      started("-config=/vault/x.hcl", secret),
+      [{ path: "/vault/x.hcl" }],
+    ],
+    "a file on an emptyDir, but without its text": [
+      started("-config=/more/x.hcl", { emptyDir: {} }),
+      [{ path: "/more/x.hcl" }],
+    ],
   };
   for (const [title, [set, files]] of Object.entries(found))
-    it(`are found: ${title}`, async () => {
+    it(`consist of ${title}`, async () => {
       assert.deepEqual((await readAdditionalConfig(cluster(), "openbao", set)).files, files);
     });
 });
 
 describe("a second config file in a Secret", () => {
-  it("is read by the gate, as far as it says no other storage", () => {
+  it("is included in the gate's view of the server config, for example with its audit device", () => {
     const config = 'listener "tcp" { tls_disable = 1 }\nstorage "file" { path = "/a" }\n';
     const release = { spec: { values: { server: { standalone: { config } } } } };
     const names = { release: "openbao", namespace: "openbao", replicas: 3 };
@@ -89,7 +95,7 @@ describe("several config files", () => {
     JSON: JSON.stringify({ storage: { raft: { path: "/b" } }, audit: { file: { "b/": {} } } }),
   };
   for (const [form, later] of Object.entries(forms))
-    it(`are merged as the server does it: blocks of each, and the later storage (${form})`, () => {
+    it(`are merged as the server merges them, with the blocks of all files and the storage of the last (${form})`, () => {
       const whole = mergedConfig([first, later]);
       assert.deepEqual(sourceStorage(whole), { type: "raft", path: "/b" });
       assert.deepEqual(

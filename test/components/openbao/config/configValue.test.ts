@@ -18,7 +18,7 @@ async function valueFor(rendered: string): Promise<string> {
 }
 
 describe("the Helm value of a rendered config", () => {
-  it("lacks the line that old charts add", async () => {
+  it("omits the disable_mlock line that old charts put before the config", async () => {
     assert.equal(await valueFor(ADDED + OWN), await valueFor(OWN));
     assert.equal(configValue(OWN + ADDED), OWN + ADDED);
   });
@@ -36,7 +36,7 @@ describe("the Helm value of a rendered config", () => {
     assert.ok(!isRenderedFrom(`ui = true\n${OWN}`, OWN));
   });
 
-  it("is refused as JSON text only with a chart that puts HCL before it", () => {
+  it("is refused as JSON text only if the chart puts HCL before it", () => {
     const config = { listener: { tcp: { tls_disable: 1 } }, storage: { file: { path: "/openbao/data" } } };
     const data = {
       "extraconfig-from-values.hcl": JSON.stringify({ disable_mlock: true, ...config }, null, 2),

@@ -10,7 +10,7 @@ const UNIX = 'listener "unix" {\n address = "/run/bao.sock"\n}\n';
 describe("the listener that a port-forward reaches", () => {
   for (const loopback of ["127.0.0.1:8200", "localhost:8200", "[::1]:8200"])
     for (const other of ["POD_IP:8200", "[::]:8443"])
-      it(`is the one on ${loopback}, and differs from the one on ${other} in either order and direction`, () => {
+      it(`is the one on ${loopback}, and a different TLS setting on ${other} is reported, in either order`, () => {
         for (const loopbackHasTls of [false, true]) {
           const listeners = loopbackHasTls
             ? [secure(loopback), plain(other)]

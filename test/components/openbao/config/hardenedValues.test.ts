@@ -20,8 +20,8 @@ type Values = {
 };
 const valuesOf = (text: string) => (parse(text) as { spec: { values: Values } }).spec.values;
 
-describe("the values with another seal in the old key's place", () => {
-  it("get no literal token into a commit, but keep one that an earlier release has committed", () => {
+describe("the Helm values that stage harden writes to replace the stored unseal key", () => {
+  it("refuse a new literal token, but keep one that an earlier release has committed", () => {
     const edit = (text: string, BAO_TOKEN: string): string =>
       sealEdit(text, "hr.yaml", DESCRIBED, {
         ...wanted(TRANSIT, "transit"),
@@ -32,7 +32,7 @@ describe("the values with another seal in the old key's place", () => {
     assert.equal(edit(committed, "canary"), committed);
   });
 
-  it("get the stanza and what it needs, and lose the unseal hook and the mounted key", () => {
+  it("gain the seal stanza and its volume, and lose the unseal hook and the mounted key", () => {
     const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     const { server } = valuesOf(edited);
     assert.match(server.ha.raft.config, /disable_standby_reads = true\n\nseal "static" \{/);
@@ -42,11 +42,11 @@ describe("the values with another seal in the old key's place", () => {
     );
     assert.equal(server["postStart"], undefined);
     assert.doesNotMatch(edited, /openbao-unseal|unseal-keys/);
-    // What is not concerned stays, with its comments.
+    // Unrelated values stay, with their comments.
     assert.match(edited, /# Pinned: the chart's own version is newer/);
   });
 
-  it("are the same in Git and in the live release, and a second look finds nothing to do", () => {
+  it("are the same in Git and in the live release, and a second edit changes nothing", () => {
     const how = wanted(TRANSIT, "transit");
     const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, how);
     const live = valuesOf(LANDED);
@@ -54,14 +54,14 @@ describe("the values with another seal in the old key's place", () => {
     assert.equal(sealEdit(edited, "hr.yaml", DESCRIBED, how), edited);
   });
 
-  it("lose only the hook and the key where people open the servers from then on", () => {
+  it("lose only the unseal hook and the mounted key if key holders will unseal from then on", () => {
     const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, { extra: {}, keySecret: "openbao-unseal" });
     assert.equal(valuesOf(edited).server.ha.raft.config, valuesOf(LANDED).server.ha.raft.config);
     assert.equal(valuesOf(edited).server["postStart"], undefined);
     assert.doesNotMatch(edited, /openbao-unseal|unseal-keys/);
   });
 
-  it("refuse another seal in the config, and a config that is elsewhere", () => {
+  it("are refused if the config already has a different seal, or is not in these values", () => {
     const edited = sealEdit(LANDED, "hr.yaml", DESCRIBED, wanted(STATIC, "static"));
     assert.throws(
       () => sealEdit(edited, "hr.yaml", DESCRIBED, wanted(TRANSIT, "transit")),
@@ -72,7 +72,7 @@ describe("the values with another seal in the old key's place", () => {
 });
 
 describe("the seal stanza of the config", () => {
-  it("is one block, without a credential in it", () => {
+  it("must be exactly one seal block, not Shamir, and must contain no credential", () => {
     assert.equal(sealStanza(TRANSIT).type, "transit");
     for (const wrong of ["", "ui = true", `${STATIC}${TRANSIT}`, 'seal "shamir" {}', `${STATIC}ui = true`])
       assert.throws(() => sealStanza(wrong), /expected one block|unexpected|seal/i, wrong);

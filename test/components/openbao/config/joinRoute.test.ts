@@ -22,22 +22,26 @@ const firstJoin = (config: string) => /leader_api_addr = "(.*)"/.exec(config)?.[
 describe("the names by which followers join (F49)", () => {
   for (const [title, env, domain] of [
     ["no proxy", {}, ""],
-    ["the usual exceptions", USUAL, ".openbao.svc"],
-    ["lower case", { http_proxy: "proxy:3128", no_proxy: "localhost, .svc" }, ".openbao.svc"],
+    ["the usual NO_PROXY exceptions", USUAL, ".openbao.svc"],
+    ["lower-case proxy variables", { http_proxy: "proxy:3128", no_proxy: "localhost, .svc" }, ".openbao.svc"],
     [
-      "an exception for the cluster's domain",
+      "a NO_PROXY exception for the cluster's domain",
       { ...PROXY, NO_PROXY: ".cluster.local" },
       ".openbao.svc.cluster.local",
     ],
-    ["another cluster domain", { ...PROXY, NO_PROXY: "*.svc.k8s.corp" }, ".openbao.svc.k8s.corp"],
-    ["an exception for the short names", { ...PROXY, NO_PROXY: ".svc,.openbao-internal" }, ""],
+    [
+      "a NO_PROXY exception for a custom cluster domain",
+      { ...PROXY, NO_PROXY: "*.svc.k8s.corp" },
+      ".openbao.svc.k8s.corp",
+    ],
+    ["a NO_PROXY exception for the short names", { ...PROXY, NO_PROXY: ".svc,.openbao-internal" }, ""],
   ] as const)
-    it(`go past the proxy, and are as short as can be: ${title}`, async () => {
+    it(`are the shortest that bypass the proxy, with ${title}`, async () => {
       const config = await target(withServer(standaloneFixture(), variables(env)));
       assert.equal(firstJoin(config), `http://openbao-0.openbao-internal${domain}:8200`);
     });
 
-  it("go past a proxy that a webhook gives the pod from a ConfigMap", async () => {
+  it("bypass a proxy that a webhook has added to the pod from a ConfigMap", async () => {
     const fixture = standaloneFixture();
     fixture.kube.put(`${NS}/configmaps/proxy`, { data: USUAL });
     const containers = [{ name: "openbao", envFrom: [{ configMapRef: { name: "proxy" } }] }];
@@ -45,7 +49,7 @@ describe("the names by which followers join (F49)", () => {
     assert.equal(firstJoin(await target(fixture)), "http://openbao-0.openbao-internal.openbao.svc:8200");
   });
 
-  it("need no other certificate", async () => {
+  it("keep the short name as the TLS server name, so that the certificate need not change", async () => {
     const config = 'listener "tcp" { address = "[::]:8200" }\nstorage "file" { path = "/d" }';
     const fixture = withServer(standaloneFixture(), variables(USUAL)).patch(
       RELEASE,
@@ -60,7 +64,7 @@ describe("the names by which followers join (F49)", () => {
 
 describe("a cluster_address that no other node reaches (I31)", () => {
   for (const address of ["127.0.0.1:8201", "0.0.0.0:9201"])
-    it(`is replaced: ${address}`, async () => {
+    it(`is replaced with 0.0.0.0:8201 if it is ${address}`, async () => {
       const fixture = withListener(
         standaloneFixture(),
         `address = "0.0.0.0:8200"\n cluster_address = "${address}"`,
@@ -71,11 +75,11 @@ describe("a cluster_address that no other node reaches (I31)", () => {
     });
 });
 
-describe("a Raft config that runs is made the same again, by a step and for Git", () => {
+describe("a deployed Raft config is generated again unchanged, by a step and for Git,", () => {
   const LOOPBACK = 'address = "0.0.0.0:8200"\n cluster_address = "127.0.0.1:8201"';
   const running: Record<string, (made: string) => string> = {
-    "with long names, and another cluster_address": (made) => made,
-    "with short names, and the listener as it was": (made) =>
+    "if it has long join names and a replaced cluster_address": (made) => made,
+    "if it has short join names and the original cluster_address": (made) =>
       made.replaceAll(".openbao.svc", "").replace("0.0.0.0:8201", "127.0.0.1:8201"),
   };
   for (const [title, change] of Object.entries(running))

@@ -7,7 +7,10 @@ import { listenerTls, sourceStorage } from "../../../../components/openbao/confi
 
 const OPTIONS = { release: "openbao", namespace: "openbao", replicas: 3 };
 
-/** Any text as an HCL string; "$" and "{" only so that they open nothing of the layers above. */
+/**
+ * Encodes any text as an HCL string. "$" and "{" are escaped, so that they begin no Flux variable or Helm
+ * action.
+ */
 function hclString(text: string): string {
   const escaped = [...text].map((char) =>
     /[\p{L}\p{N} #/*}{[\]=,<>'`.:;@-]/u.test(char) && char !== "{"
@@ -40,7 +43,7 @@ const fillers = fc.array(filler, { maxLength: 4 }).map((parts) => parts.join("")
 const path = hostile.filter((text) => text !== "");
 
 describe("raftConfig, for any config", () => {
-  it("keeps what it does not own byte for byte, and its result reads as Raft on the same path", () => {
+  it("keeps all unrelated text byte for byte, and returns a Raft config with the same storage path", () => {
     fc.assert(
       fc.property(fillers, fillers, fillers, path, (first, second, third, storagePath) => {
         const listener = (more: string): string =>
@@ -62,7 +65,7 @@ describe("raftConfig, for any config", () => {
     );
   });
 
-  it("refuses or converts any text at all, and never fails in another way", () => {
+  it("either converts the text or throws a ServerConfigError, and never fails in another way", () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(filler, hostile), { maxLength: 6 }), (parts) => {
         try {

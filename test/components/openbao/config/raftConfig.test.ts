@@ -67,7 +67,7 @@ describe("raftConfig", () => {
     assert.equal(raftConfig(crlf(STANDALONE), OPTIONS), crlf(RAFT));
   });
 
-  it("opens up blocks on one line", () => {
+  it("expands one-line blocks to several lines when it adds to them", () => {
     const source =
       'listener "tcp" { tls_disable = true address = "POD_IP:8200" }\nbackend "file" { path = "/d" }';
     assert.equal(
@@ -94,7 +94,7 @@ disable_standby_reads = true
     assert.ok(text.includes("\n\tretry_join {\n\t  leader_api_addr = "));
   });
 
-  it("takes braces, quotes and block names in strings, comments and heredocs for text", () => {
+  it("treats braces, quotes and block names in strings, comments and heredocs as plain text", () => {
     const hostile = `# storage "raft" {
 /* } storage "consul" { " */
 note = "} storage \\"x\\" { \\\\"
@@ -126,13 +126,13 @@ storage "file" {
     assert.ok(text.includes('storage "raft" {\n  path = "{{ .Values.path }}"\n'));
   });
 
-  it("ends in a line break, so that Git and the cluster agree on a config that ends a file", () => {
+  it("ends its result with a line break, so that Git and the cluster agree on a config at the end of a file", () => {
     const own = `${STANDALONE}disable_standby_reads = true\nservice_registration "kubernetes" {}`;
     assert.equal(raftConfig(own, OPTIONS), raftConfig(`${own}\n`, OPTIONS));
     assert.ok((raftConfig(own, OPTIONS) as string).endsWith('"kubernetes" {}\n'));
   });
 
-  it("writes the first server's name into audit blocks, as it is stored: no follower could lead by its own", () => {
+  it("replaces HOSTNAME with openbao-0 in audit blocks, because a follower with a different path could not become leader", () => {
     const source = STANDALONE.replace("/audit.log", "/HOSTNAME.log").replace(
       "ui = true",
       'pid_file = "/HOSTNAME"',
@@ -168,7 +168,7 @@ storage "file" {
     assert.deepEqual(one(source).match(/cluster_address = .*/g), ['cluster_address = "[::]:8201"']);
   });
 
-  it("keeps TLS: https and the CA in every retry_join", () => {
+  it("uses https and the CA in every retry_join if the listener has TLS", () => {
     const tls = (more: string): string =>
       `listener "tcp" {\n  address = "[::]:8200"\n  tls_cert_file = "/t/c"\n  tls_key_file = "/t/k"\n${more}}\n` +
       'storage "file" {\n  path = "/d"\n}\n';
@@ -187,7 +187,7 @@ storage "file" {
     );
   });
 
-  it("refuses a listener that demands client certificates and names none to show (F61)", () => {
+  it("refuses a listener that requires client certificates but lacks a certificate or key to present (F61)", () => {
     const demands =
       'tls_client_ca_file = "/t/ca"\n  tls_require_and_verify_client_cert = true\n}\nstorage "file" { path = "/d" }\n';
     for (const more of ["", '  tls_cert_file = "/t/c"\n', '  tls_key_file = "/t/k"\n'])
@@ -226,12 +226,12 @@ storage "file" {
   });
 
   const refused: Record<string, [source: string, message: RegExp]> = {
-    "no storage": ['listener "tcp" { tls_disable = 1 }', /the config has no storage block/],
+    "a config without storage": ['listener "tcp" { tls_disable = 1 }', /the config has no storage block/],
     "two storages": [
       `${STANDALONE}backend "file" { path = "/x" }\n`,
       /2 storage blocks \(line 8 and line 17\)/,
     ],
-    "storage that is Raft already": [RAFT, /\(line 9\) is of type "raft", and only "file"/],
+    "storage that is already Raft": [RAFT, /\(line 9\) is of type "raft", and only "file"/],
     "an unknown storage key": [STANDALONE.replace("path =", "paht ="), /storage block \(line 8\) has "paht"/],
     ha_storage: [`ha_storage "consul" {}\n${STANDALONE}`, /has a ha_storage block/],
     "self-initialisation (I27)": [
@@ -243,7 +243,7 @@ storage "file" {
       /has an initialize stanza/,
     ],
     disable_clustering: [`disable_clustering = "true"\n${STANDALONE}`, /Raft needs clustering/],
-    "no listener": ['storage "file" { path = "/d" }', /no tcp listener/],
+    "a config without a listener": ['storage "file" { path = "/d" }', /no tcp listener/],
     "an unreadable address": [
       STANDALONE.replace("[::]:8200", "${all}"),
       /\(line 4\) has no readable host and port/,

@@ -13,10 +13,10 @@ const SOURCES = {
   "a map": MAP,
 };
 
-describe("a Raft config whose store has come to need more settings", () => {
+describe("a deployed Raft config whose store now needs a larger max_entry_size and disable_cache", () => {
   for (const [form, source] of Object.entries(SOURCES))
     for (const before of [{}, { maxEntrySize: 2_000_000 }])
-      it(`gets them once, as ${form} with ${JSON.stringify(before)}`, () => {
+      it(`gets those settings exactly once, if it is ${form} and was generated with ${JSON.stringify(before)}`, () => {
         const old = raftConfig(source, { ...OPTIONS, ...before });
         assert.equal(retunedConfig(old, { ...OPTIONS, ...before }), old);
         const needs = { maxEntrySize: 9_000_000, disablesCache: true };

@@ -7,30 +7,34 @@ const FOLDER = 'plugin_directory = "/openbao/plugins"\n';
 const WHOLE = `${FOLDER}plugin_auto_download = true\n${PLUGIN}${SEAL}`;
 
 describe("a seal that comes as a plugin", () => {
-  it("goes into the server config with its plugin, once", () => {
+  it("is added to the server config together with its plugin, and only once", () => {
     const config = withSealStanza("ui = true\n", sealStanza(WHOLE));
     assert.equal(config, `ui = true\n\n${WHOLE}`);
     assert.equal(withSealStanza(config, sealStanza(WHOLE)), config);
   });
 
-  it("shares the folder with the plugins that the server has", () => {
+  it("reuses the server's existing plugin_directory", () => {
     const own = `${FOLDER}plugin "secret" "aws" {}\n`;
     assert.equal(withSealStanza(own, sealStanza(FOLDER + PLUGIN + SEAL)), `${own}\n${PLUGIN}${SEAL}`);
   });
 
-  it("is not there while its plugin is missing", () => assert.equal(hasSeal(SEAL, sealStanza(WHOLE)), false));
+  it("does not count as configured while its plugin block is missing", () =>
+    assert.equal(hasSeal(SEAL, sealStanza(WHOLE)), false));
 
-  it("is refused where the server has another folder for plugins", () =>
+  it("is refused if the server has a different plugin_directory", () =>
     assert.throws(
       () => hasSeal('plugin_directory = "/p"\n', sealStanza(WHOLE)),
       /"plugin_directory" in the server config differs/,
     ));
 
   for (const [title, text] of [
-    ["without a folder", PLUGIN + SEAL],
-    ["with the plugin of another name", FOLDER + PLUGIN.replace('"awskms"', '"aws"') + SEAL],
-    ["with a plugin of another kind", FOLDER + PLUGIN.replace('"kms"', '"secret"') + SEAL],
-    ["with another setting", `${WHOLE}ui = true\n`],
+    ["without a plugin_directory", PLUGIN + SEAL],
+    [
+      "with a plugin whose name differs from the seal type",
+      FOLDER + PLUGIN.replace('"awskms"', '"aws"') + SEAL,
+    ],
+    ["with a plugin that is not of type kms", FOLDER + PLUGIN.replace('"kms"', '"secret"') + SEAL],
+    ["with an unrelated setting in the stanza", `${WHOLE}ui = true\n`],
   ] as const)
     it(`is refused ${title}`, () => assert.throws(() => sealStanza(text), /plugin "kms" "TYPE"/));
 

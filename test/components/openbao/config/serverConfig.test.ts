@@ -12,7 +12,7 @@ describe("sourceStorage", () => {
     );
   });
 
-  it("gives no path where Flux fills it in", () => {
+  it("gives no path if the path is a Flux variable", () => {
     assert.deepEqual(sourceStorage('storage "raft" { path = "${p}" }'), { type: "raft", path: undefined });
   });
 
@@ -31,7 +31,7 @@ describe("listenerTls", () => {
     assert.equal(tls(""), true);
   });
 
-  it("refuses a tls_disable that cannot be known", () => {
+  it("refuses a tls_disable that depends on a Helm template", () => {
     assert.throws(
       () => tls('tls_disable = "{{ .Values.off }}"'),
       /the value of tls_disable cannot be read as true or false/,
@@ -42,7 +42,7 @@ describe("listenerTls", () => {
     );
   });
 
-  it("looks at the listener that other nodes reach", () => {
+  it("reads the listener that other nodes reach, and not those on loopback or a unix socket", () => {
     const source =
       'listener "unix" { address = "/s" }\nlistener "tcp" { address = "127.0.0.1:8200" tls_disable = 1 }\n' +
       'listener { type = "tcp" address = "[::]:8300" tls_cert_file = "/c" tls_key_file = "/k" }';
@@ -59,7 +59,7 @@ describe("listenerTls", () => {
 describe("auditDevices", () => {
   const device = { type: "file", path: "to-disk/", file_path: "/a.log" };
 
-  it("reads fields before labels, as the server does", () => {
+  it("prefers the fields type and path to the block's labels, as the server does", () => {
     const options = 'options {\n file_path = "/a.log"\n}';
     assert.deepEqual(auditDevices(`audit "file" "to-disk/" {\n${options}\n}`), [device]);
     assert.deepEqual(auditDevices(`audit "x" {\n type = "file"\n path = "to-disk/"\n${options}\n}`), [

@@ -63,7 +63,7 @@ describe("reads on standbys in the Raft config (F112)", () => {
     assert.equal(standbyReadsSetting(await withFile("ui = true")), "disabled");
   });
 
-  it("are left alone with the config key standbyReads, by Pulumi and by step stop", async () => {
+  it("are not disabled if the config key standbyReads is set, neither by Pulumi nor by step stop", async () => {
     const config = configOf({ standbyReads: true });
     for (const settings of [config, stepInput("stop", config)])
       assert.doesNotMatch(await target(standaloneFixture(), settings), /standby/);
@@ -71,7 +71,7 @@ describe("reads on standbys in the Raft config (F112)", () => {
   });
 
   for (const wasLeftOut of [true, false])
-    it(`stay as a deployed config has them, also in Git: ${wasLeftOut ? "not set" : "disabled"}`, async () => {
+    it(`stay ${wasLeftOut ? "not set" : "disabled"} if the deployed config has them so, in the cluster and in Git`, async () => {
       const fixture = standaloneFixture();
       const { values } = fixture.kube.peek<{ spec: { values: object } }>(RELEASE)!.spec;
       const config = await target(fixture, { standbyReads: wasLeftOut });
@@ -81,13 +81,13 @@ describe("reads on standbys in the Raft config (F112)", () => {
       assert.equal(haRaftConfig(parse(helmReleaseEdit(stringify(values), options))), config);
     });
 
-  it("are in the report of a plain preview, with the reason", async () => {
+  it("are announced as disabled in the report of an ordinary preview, with the reason", async () => {
     const { report } = await standaloneFixture().gate(configOf({ stage: "network" }));
     const text = formatReport(report).replace(/\s+/g, " ");
     assert.match(text, /will have disable_standby_reads = true, so that clients read their own writes/);
   });
 
-  it("exist from OpenBao 2.5 on, and in a version that is not known", () => {
+  it("are assumed from OpenBao 2.5 on, and for an unknown version", () => {
     const versions = ["2.4.4", "2.5.1", "2.6.2", "2.7.0", "2.10.0", "2.50.0", "2", undefined];
     assert.deepEqual(versions.filter(hasStandbyReads), versions.slice(1));
     assert.deepEqual(versions.filter(losesSettingInMerge), ["2.5.1", "2.6.2"]);
