@@ -24,20 +24,20 @@ export function withTransitMount(fixture: GateFixture): GateFixture {
 export const clientHazards: readonly PlantedHazard[] = [
   {
     check: "transit-cache",
-    title: "a transit mount that an earlier release has moved to Raft with its cache (F118)",
+    title: "a transit mount that an earlier release migrated to Raft with the cache still enabled (F118)",
     fixture: raftFixture,
     plant: withTransitMount,
     found: /caches the transit keys of crypto\//,
   },
   {
     check: "standby-reads",
-    title: "a second config file, with which OpenBao 2.6 loses the setting (F112)",
+    title: "a second config file, with which OpenBao 2.6 loses disable_standby_reads (F112)",
     plant: (fixture) => withSecondFile(fixture, "2.6.2"),
     found: /more than one config file, and this server also reads \/openbao\/userconfig\/more\/more\.hcl$/,
   },
   {
     check: "standby-reads",
-    title: "a source on Raft whose own config lacks the setting (F112)",
+    title: "a source on Raft whose config lacks disable_standby_reads (F112)",
     fixture: soleRaftFixture,
     config: NONE,
     plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("disable_standby_reads = true", "")),

@@ -26,7 +26,9 @@ export const started = (fixture: GateFixture, more: string, container: object = 
       volumes: [{ name: "userconfig-more", secret: { secretName: "more", optional: true } }],
     }),
   );
-/** A config that names a path on a volume which the StatefulSet makes for each server. */
+/**
+ * Adds a config line that names a path on one of the volumes that the StatefulSet creates for each server.
+ */
 const naming = (fixture: GateFixture, line: string, more: object = {}) => {
   const volumeMounts = ["data", "audit"].map((name) => ({ name, mountPath: `/openbao/${name}` }));
   fixture.patch(
@@ -45,7 +47,7 @@ export const FILE = "-config=/openbao/userconfig/more/more.hcl";
 export const configHazards: readonly PlantedHazard[] = [
   {
     check: "config-beside",
-    title: "a storage block in a second config file, which wins over the Raft config (I51)",
+    title: "a storage block in a second config file, which would override the Raft config (I51)",
     plant: (fixture) => {
       started(fixture, FILE);
       fixture.kube.put(`${NS}/secrets/more`, {
@@ -56,13 +58,13 @@ export const configHazards: readonly PlantedHazard[] = [
   },
   {
     check: "config-beside",
-    title: "a second config file that only the pod can read (I51)",
+    title: "a second config file that it cannot read, because it is not in a Secret or ConfigMap (I51)",
     plant: (fixture) => started(fixture, "-config /vault/secrets/storage.hcl"),
     found: /^\/vault\/secrets\/storage\.hcl is not in a Secret or ConfigMap/,
   },
   {
     check: "config-beside",
-    title: "a variable by which each Raft store lies elsewhere (I51)",
+    title: "the variable BAO_RAFT_PATH, which would move each Raft store to another path (I51)",
     plant: (fixture) => started(fixture, "", { env: [{ name: "BAO_RAFT_PATH", value: "/openbao/raft" }] }),
     found: /^variable BAO_RAFT_PATH is set$/,
   },
@@ -105,13 +107,13 @@ export const configHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-config",
-    title: "an audit log that has another name after each restart (F36)",
+    title: "an audit log whose path contains POD_IP, and so changes with each restart (F36)",
     plant: (fixture) => naming(fixture, 'audit "file" "f/" {\n options {\n file_path = "/POD_IP.log"\n }\n}'),
     found: /the word POD_IP, which the chart replaces/,
   },
   {
     check: "audit-same-text",
-    title: "a source on Raft whose audit log has the pod's name (F36)",
+    title: "a source on Raft whose audit log's path contains the pod's name (F36)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) =>
@@ -123,7 +125,7 @@ export const configHazards: readonly PlantedHazard[] = [
   },
   {
     check: "server-config",
-    title: "a second config file with which no server starts on Raft (I27)",
+    title: "an initialize stanza in a second config file, with which no server starts on Raft (I27)",
     plant: (fixture) => {
       started(fixture, FILE);
       const text = 'initialize "x" {}\n';

@@ -11,7 +11,7 @@ import type { PlantedHazard } from "./plantedHazard";
 
 const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const ZONE = "topology.kubernetes.io/zone";
-/** Servers that must lie in different zones, on nodes of these zones. */
+/** Requires the servers to be in different zones, and labels the nodes with these zones. */
 const zoned = (fixture: GateFixture, ...zones: readonly (string | undefined)[]) => {
   zones.forEach((zone, n) => {
     if (zone !== undefined)
@@ -46,51 +46,52 @@ export const networkHazards: readonly PlantedHazard[] = [
   },
   {
     check: "servers-apart",
-    title: "enough nodes, and nothing that keeps the servers apart (I42)",
+    title:
+      "servers that may share a node because they have no anti-affinity, although there are enough nodes (I42)",
     plant: (fixture) => fixture.patch(STATEFUL_SET, template({ affinity: null })),
     found: /may run on the same node/,
   },
   {
     check: "nodes-for-replicas",
-    title: "a cordoned node (I42)",
+    title: "a cordoned node that leaves too few nodes for the servers (I42)",
     plant: (fixture) => fixture.patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } }),
     found: /2 of 3 nodes can run a server/,
   },
   {
     check: "nodes-for-replicas",
-    title: "a taint that nothing tolerates (I42)",
+    title: "a tainted node that leaves too few nodes for the servers (I42)",
     plant: (fixture) =>
       fixture.patch("/api/v1/nodes/node-1", { spec: { taints: [{ key: "gpu", effect: "NoSchedule" }] } }),
     found: /2 of 3 nodes can run a server/,
   },
   {
     check: "nodes-for-replicas",
-    title: "two zones for three servers that must lie in three (I42)",
+    title: "only two zones for three servers that must be in different zones (I42)",
     plant: (fixture) => zoned(fixture, "a", "b", "b"),
     found: /3 of 3 nodes can run a server, with 2 values of topology\.kubernetes\.io\/zone/,
   },
   {
     check: "nodes-for-replicas",
-    title: "a node whose zone nobody knows (I42)",
+    title: "a node without a zone label, when the servers must be in different zones (I42)",
     plant: (fixture) => zoned(fixture, "a", "b", undefined),
     found: /2 values of .*; without that label: node-2/,
   },
   {
     check: "raft-ports",
-    title: "the rule for 8200 and 8201 gone after the move (F46)",
+    title: "that the policy for ports 8200 and 8201 was deleted after the migration (F46)",
     fixture: raftFixture,
     plant: ({ kube }) => kube.drop(`${POLICIES}/openbao-raft`),
     found: /ingress 8200 .*egress 8201/,
   },
   {
     check: "raft-policy-alone",
-    title: "our policy left alone: no client gets in any more (F46)",
+    title: "that openbao-raft is the only NetworkPolicy left, and so blocks all clients (F46)",
     plant: (fixture) => openPolicy(fixture).kube.drop(`${POLICIES}/default-deny`),
     found: /^NetworkPolicy openbao-raft is the only policy that restricts: ingress, egress$/,
   },
   {
     check: "policy-labels",
-    title: "pods without a label by which the policy for Raft could select them (F46)",
+    title: "pods that lack a label by which the policy for Raft selects them (F46)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         spec: { template: { metadata: { labels: { "app.kubernetes.io/name": null } } } },
@@ -99,7 +100,7 @@ export const networkHazards: readonly PlantedHazard[] = [
   },
   {
     check: "cilium-isolates",
-    title: "a stranger of our name with 8201 but not 8200 (H4)",
+    title: "an existing CiliumNetworkPolicy named openbao-raft that opens port 8201 but not 8200 (H4)",
     plant: (fixture) =>
       openPolicy(fixture).kube.put(`${CNP}/openbao-raft`, {
         spec: {
@@ -116,26 +117,26 @@ export const networkHazards: readonly PlantedHazard[] = [
   },
   {
     check: "headless-service",
-    title: "a headless Service that hides pods (F49)",
+    title: "a headless Service that does not publish pods that are not ready (F49)",
     plant: (fixture) =>
       fixture.patch(`${NS}/services/openbao-internal`, { spec: { publishNotReadyAddresses: false } }),
     found: /does not publish pods/,
   },
   {
     check: "headless-service",
-    title: "a Service with a cluster IP, which answers for any pod (F49)",
+    title: "an internal Service that has a cluster IP instead of being headless (F49)",
     plant: (fixture) => headless(fixture, { clusterIP: "10.96.0.9" }),
     found: /^the Service has a cluster IP$/,
   },
   {
     check: "headless-service",
-    title: "a Service that is not there (F49)",
+    title: "that the headless Service is missing (F49)",
     plant: ({ kube }) => kube.drop(`${NS}/services/openbao-internal`),
     found: /^no Service "openbao-internal"$/,
   },
   {
     check: "active-service",
-    title: "no pod behind the active Service (I9)",
+    title: "an active Service without a pod behind it (I9)",
     fixture: raftFixture,
     plant: ({ kube }) =>
       kube.drop("/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x"),

@@ -11,7 +11,7 @@ import { server, template } from "./hazardParts";
 import { withMountedScript } from "./followerHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
-/** The server's container with a postStart hook, else as it is. */
+/** Returns a patch that gives the server's container this postStart hook, and leaves the rest as it is. */
 export const hooked = (script: string) =>
   template({
     containers: [
@@ -29,14 +29,14 @@ export const hooked = (script: string) =>
 export const raftHazards: readonly PlantedHazard[] = [
   {
     check: "one-node",
-    title: "one node at the end, which no drain may take (I36)",
+    title: "a migration that ends with one node, whose pod a drain cannot evict (I36)",
     plant: () => undefined,
     config: { replicas: 1 },
     found: /^the migration ends with one node, which a drain cannot evict$/,
   },
   {
     check: "one-node",
-    title: "one node without the chart's budget (I36)",
+    title: "a migration that ends with one node and has the chart's disruption budget disabled (I36)",
     plant: (fixture) => fixture.patch(RELEASE, server({ ha: { disruptionBudget: { enabled: false } } })),
     found: /with one node$/,
     remedy: /replicas to 3/,
@@ -44,7 +44,7 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-leader",
-    title: "two voters, of which one does not stay up (F42)",
+    title: "a cluster without a leader, because one of its two voters is down (F42)",
     fixture: raftFixture,
     plant: (fixture) => {
       fixture.patch(STATEFUL_SET, { spec: { replicas: 2 } });
@@ -57,13 +57,13 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "hook-wait",
-    title: "a postStart hook of 24 rounds of 5 s",
+    title: "a postStart hook that waits for up to 24 rounds of 5 s",
     plant: (fixture) => fixture.patch(STATEFUL_SET, hooked('while [ "$n" -lt 24 ]; do sleep 5; done')),
     found: /24 rounds of 5 s: up to 120 s for each follower, and 4 min/,
   },
   {
     check: "hook-wait",
-    title: "a postStart hook without a bound",
+    title: "a postStart hook that waits without a time limit",
     plant: (fixture) => fixture.patch(STATEFUL_SET, hooked("until nc -z 127.0.0.1 8200; do sleep 2; done")),
     found: /a loop whose length is not known/,
     remedy: /even if the server stays sealed/,
@@ -103,7 +103,7 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-voters",
-    title: "two leaders in the configuration (F42)",
+    title: "several leaders in the Raft configuration (F42)",
     fixture: raftFixture,
     plant: ({ servers }) => {
       for (const one of Object.values(servers))
@@ -113,7 +113,7 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-voters",
-    title: "replicas lowered after the followers have joined (F43)",
+    title: "that the config key replicas was lowered after the followers had joined (F43)",
     plant: () => undefined,
     found: /^3 voters/,
     remedy: /Set it back:\s.*replicas.3/,
@@ -130,7 +130,7 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-healthy",
-    title: "replicas lowered after stage verify (F43)",
+    title: "that the config key replicas was lowered after stage verify (F43)",
     plant: () => undefined,
     found: /^voter openbao-1/,
     remedy: /Set it back:\s.*replicas.3/,
@@ -139,7 +139,8 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "replicas-landed",
-    title: "another replica count after the move has landed, which would cost the quorum (F43)",
+    title:
+      "a configured replica count that differs from the StatefulSet's after the migration has landed (F43)",
     fixture: raftFixture,
     plant: (fixture) => {
       fixture.kube.put(JOURNAL, journalOf(["resume", "done"]));
@@ -149,7 +150,7 @@ export const raftHazards: readonly PlantedHazard[] = [
   },
   {
     check: "update-on-delete",
-    title: "rolling updates (I4)",
+    title: "a StatefulSet with the update strategy RollingUpdate (I4)",
     plant: (fixture) => fixture.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } }),
     found: /RollingUpdate/,
   },

@@ -2,7 +2,7 @@ import { NS, RELEASE, STATEFUL_SET, type GateFixture } from "../../../../support
 import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
-/** The server has a listener with TLS, and its files from one Secret. */
+/** Gives the server a TLS listener whose files come from one Secret. */
 export function withTls(fixture: GateFixture, certificateNames: string, apiAddress?: string): void {
   const files = { tls_cert_file: "tls.crt", tls_key_file: "tls.key", tls_client_ca_file: "ca.crt" };
   const lines = Object.entries(files).map(([key, file]) => ` ${key} = "/openbao/tls/${file}"\n`);
@@ -23,13 +23,13 @@ export function withTls(fixture: GateFixture, certificateNames: string, apiAddre
 export const raftStartHazards: readonly PlantedHazard[] = [
   {
     check: "raft-services",
-    title: "a cluster IP that each new Service would be given (F54)",
+    title: "a fixed cluster IP that the chart would also give to each new Service (F54)",
     plant: (fixture) => fixture.patch(RELEASE, server({ service: { clusterIP: "10.0.0.9" } })),
     found: /clusterIP is set/,
   },
   {
     check: "raft-services",
-    title: "a quota with room for one load balancer (F54)",
+    title: "a quota that allows one more load balancer where two are needed (F54)",
     plant: (fixture) => {
       fixture.patch(RELEASE, server({ service: { type: "LoadBalancer" } }));
       const status = { hard: { "services.loadbalancers": "2" }, used: { "services.loadbalancers": "1" } };
@@ -39,27 +39,27 @@ export const raftStartHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-services",
-    title: "a chart without the Service of the leader (F54)",
+    title: "Helm values that disable the leader's Service (F54)",
     plant: (fixture) => fixture.patch(RELEASE, server({ service: { active: { enabled: false } } })),
     found: /the leader's Service is disabled/,
   },
   {
     check: "raft-services",
-    title: "a leader that gets no label for its Service (F54)",
+    title: "Helm values with which the leader would not get the label that its Service selects (F54)",
     plant: (fixture) =>
       fixture.patch(RELEASE, server({ serviceAccount: { serviceDiscovery: { enabled: false } } })),
     found: /the leader's pod would not get the label/,
   },
   {
     check: "raft-services",
-    title: "a chart with all Services disabled (F54)",
+    title: "Helm values that disable all Services (F54)",
     plant: (fixture) => fixture.patch(RELEASE, server({ service: { enabled: false } })),
     found: /Service is disabled/,
     remedy: /Leave server\.service, /,
   },
   {
     check: "shared-claims",
-    title: "a claim that only one node can mount (I42)",
+    title: "a claim that all servers would share, but that only one node can mount (I42)",
     plant: (fixture) => {
       fixture.patch(
         STATEFUL_SET,
@@ -92,7 +92,7 @@ export const raftStartHazards: readonly PlantedHazard[] = [
   },
   {
     check: "certificate-names",
-    title: "a certificate for openbao-0 alone (I53)",
+    title: "a certificate that has the name of openbao-0 but not those of the followers (I53)",
     config: { tls: { caSecret: "bao-tls" } },
     plant: (fixture) =>
       withTls(fixture, "DNS:openbao-0.openbao-internal, DNS:localhost, IP Address:127.0.0.1"),
@@ -100,7 +100,7 @@ export const raftStartHazards: readonly PlantedHazard[] = [
   },
   {
     check: "service-account-token",
-    title: "a ServiceAccount without its token (F59)",
+    title: "a server pod that does not mount its ServiceAccount token (F59)",
     plant: (fixture) =>
       fixture.patch(`${NS}/pods/openbao-0`, {
         spec: { containers: [{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" }] },

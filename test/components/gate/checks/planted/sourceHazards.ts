@@ -26,20 +26,20 @@ export const sourceHazards: readonly PlantedHazard[] = [
   },
   {
     check: "carry-fits-storage",
-    title: "a source on another storage (H2)",
+    title: "a source on an unsupported storage type, such as Consul (H2)",
     plant: ({ servers }) => (servers["openbao-0"]!.seal["storage_type"] = "consul"),
     found: /storage "consul"/,
   },
   {
     check: "carry-fits-storage",
-    title: "carry none on file storage (H2)",
+    title: "that the migration method none is configured for a source on file storage (H2)",
     config: NONE,
     plant: () => undefined,
     found: /storage "file"/,
   },
   {
     check: "carry-fits-storage",
-    title: "carry none on a source that has followers already (F51)",
+    title: "that the migration method none is configured for a source that already has followers (F51)",
     config: NONE,
     fixture: soleRaftFixture,
     plant: (fixture) => fixture.patch(STATEFUL_SET, { spec: { replicas: 3 } }),
@@ -47,13 +47,13 @@ export const sourceHazards: readonly PlantedHazard[] = [
   },
   {
     check: "values-match-store",
-    title: "values flipped before the carry (I4, F56)",
+    title: "Helm values that were switched to Raft before the data was copied (I4, F56)",
     plant: (fixture) => fixture.patch(RELEASE, server({ ha: { enabled: true, raft: { enabled: true } } })),
     found: /raft values, storage "file"/,
   },
   {
     check: "move-journalled",
-    title: "a landed move whose journal is lost (F5)",
+    title: "a server on Raft whose migration has landed, but whose journal is lost (F5)",
     fixture: raftFixture,
     plant: (fixture) =>
       fixture.patch(RELEASE, {
@@ -64,7 +64,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
   },
   {
     check: "pod-revision",
-    title: "a change that waits for the next roll (I4)",
+    title: "a change to the pod template that would take effect at the next restart (I4)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         spec: { template: { metadata: { annotations: { team: "a" } } } },
@@ -86,7 +86,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
   },
   {
     check: "one-cluster",
-    title: "two cluster ids (I28)",
+    title: "servers with different cluster ids (I28)",
     fixture: raftFixture,
     plant: ({ servers }) => (servers["openbao-1"]!.seal["cluster_id"] = "other"),
     found: /cluster ids/,

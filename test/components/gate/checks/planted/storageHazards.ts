@@ -10,7 +10,7 @@ import {
 import { server } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
 
-/** The default class makes no volumes. */
+/** Makes the default StorageClass one that provisions no volumes. */
 export const byHand = (fixture: GateFixture) =>
   fixture.patch("/apis/storage.k8s.io/v1/storageclasses/local", {
     provisioner: "kubernetes.io/no-provisioner",
@@ -25,7 +25,7 @@ export const freeVolume = (fixture: GateFixture, name: string, spec: object) =>
 export const storageHazards: readonly PlantedHazard[] = [
   {
     check: "follower-claim-size",
-    title: "a data claim that was enlarged (F115)",
+    title: "a data claim that was enlarged beyond the size that the followers would request (F115)",
     plant: (fixture) =>
       fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
         spec: { resources: { requests: { storage: "11Gi" } } },
@@ -63,13 +63,13 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "raft-leftovers",
-    title: "a data claim of an earlier try (I33)",
+    title: "a follower's data claim that an earlier attempt left behind (I33)",
     plant: (fixture) => addPod(fixture, 1),
     found: /data-openbao-1/,
   },
   {
     check: "reclaim-policy",
-    title: "reclaim policy Delete (F38)",
+    title: "a data volume with the reclaim policy Delete (F38)",
     plant: (fixture) =>
       fixture.patch("/api/v1/persistentvolumes/pv-data-0", {
         spec: { persistentVolumeReclaimPolicy: "Delete" },
@@ -85,7 +85,7 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "claims-outlive-scaling",
-    title: "claims that scaling to 0 deletes (F38)",
+    title: "claims that would be deleted when the StatefulSet is scaled to 0 (F38)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         spec: { persistentVolumeClaimRetentionPolicy: { whenScaled: "Delete" } },
@@ -94,7 +94,7 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "claims-outlive-scaling",
-    title: "claims that go with the StatefulSet (F38)",
+    title: "claims that would be deleted together with the StatefulSet (F38)",
     plant: (fixture) =>
       fixture.patch(STATEFUL_SET, {
         spec: { persistentVolumeClaimRetentionPolicy: { whenDeleted: "Delete" } },
@@ -103,31 +103,31 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "storage-class",
-    title: "no default StorageClass (F37)",
+    title: "that there is no default StorageClass (F37)",
     plant: ({ kube }) => kube.drop("/apis/storage.k8s.io/v1/storageclasses/local"),
     found: /no default StorageClass/,
   },
   {
     check: "free-volumes",
-    title: "a class that makes no volumes, and none made by hand for the followers (F37)",
+    title: "a StorageClass without a provisioner, and no free volumes for the followers (F37)",
     plant: byHand,
     found: /no free volume for data-openbao-1, audit-openbao-1, data-openbao-2, audit-openbao-2$/,
   },
   {
     check: "immutable-fields",
-    title: "another volume size in the values (F55)",
+    title: "a volume size in the Helm values that differs from the StatefulSet's (F55)",
     plant: (fixture) => fixture.patch(RELEASE, server({ dataStorage: { size: "20Gi" } })),
     found: /data size/,
   },
   {
     check: "immutable-fields",
-    title: "another pod management policy in the values (I6)",
+    title: "a podManagementPolicy in the Helm values that differs from the StatefulSet's (I6)",
     plant: (fixture) => fixture.patch(RELEASE, server({ podManagementPolicy: "Parallel" })),
     found: /OrderedReady live, Parallel/,
   },
   {
     check: "data-room",
-    title: "a data volume nearly full (F33)",
+    title: "a nearly full data volume (F33)",
     plant: ({ kube }) =>
       kube.answer("get", "/api/v1/nodes/node-0/proxy/stats/summary", () => ({
         pods: [{ volume: [usage("data-openbao-0", 1), usage("audit-openbao-0", 8)] }],
@@ -136,7 +136,7 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "data-room",
-    title: "room for one and a half copies, which step file-copy refuses (F33)",
+    title: "a data volume with some free space, but less than step file-copy requires (F33)",
     plant: ({ kube }) =>
       kube.answer("get", "/api/v1/nodes/node-0/proxy/stats/summary", () => ({
         pods: [{ volume: [usage("data-openbao-0", 6.5), usage("audit-openbao-0", 8)] }],
@@ -145,7 +145,7 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "audit-room",
-    title: "an audit volume nearly full (I34)",
+    title: "a nearly full audit volume (I34)",
     plant: ({ kube }) =>
       kube.answer("get", "/api/v1/nodes/node-0/proxy/stats/summary", () => ({
         pods: [{ volume: [usage("data-openbao-0", 8), usage("audit-openbao-0", 0.5)] }],
@@ -154,7 +154,7 @@ export const storageHazards: readonly PlantedHazard[] = [
   },
   {
     check: "audit-room",
-    title: "an audit volume of a running pod that nobody measured (I34)",
+    title: "a running pod's audit volume for which the kubelet reports no usage (I34)",
     fixture: raftFixture,
     plant: ({ kube }) => kube.answer("get", "/api/v1/nodes/node-1/proxy/stats/summary", () => ({ pods: [] })),
     found: /^no usage statistics for audit-openbao-1$/,

@@ -12,13 +12,13 @@ import type { PlantedHazard } from "./plantedHazard";
 export const storeHazards: readonly PlantedHazard[] = [
   {
     check: "store-place",
-    title: "the store in a folder of the data volume (F37)",
+    title: "a store in a subfolder of the data volume (F37)",
     plant: (fixture) => storeAt(fixture, "/openbao/data/file"),
     found: /^the store \/openbao\/data\/file is in the folder "file" of claim data-openbao-0$/,
   },
   {
     check: "store-place",
-    title: "the init container of its remedy, which was not taken out again",
+    title: "the init container move-store, which the user added as a remedy and has not removed",
     plant: (fixture) =>
       storeAt(fixture, "/openbao/data", [DATA_MOUNT], { initContainers: [{ name: "move-store" }] }),
     found: /move-store is still there/,
@@ -40,7 +40,7 @@ export const storeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "volume-users",
-    title: "a CronJob that packs the data volume (F30)",
+    title: "a CronJob that archives the files of the data volume (F30)",
     plant: ({ kube }) => kube.put(`${BATCH}/cronjobs/nightly-tar`, cronJobOf(onDataVolume(true))),
     found: /^CronJob nightly-tar accesses the files of volume data-openbao-0$/,
   },

@@ -36,9 +36,9 @@ const judge = (fixture: GateFixture, values = {}) =>
 
 describe("a deny rule of Cilium (F44)", () => {
   for (const [title, rules] of Object.entries({
-    "the empty rule": ingress({}),
-    "one outside address": egress({ toCIDR: ["192.0.2.1/32", "2001:db8::1/128"] }),
-    "a range without the API server": egress({
+    "an empty rule": ingress({}),
+    "egress to a single outside address": egress({ toCIDR: ["192.0.2.1/32", "2001:db8::1/128"] }),
+    "egress to a range that excludes the API server": egress({
       toCIDRSet: [{ cidr: "10.0.0.0/8", except: ["10.0.0.0/24"] }],
     }),
     "ingress from the world": ingress({ fromEntities: ["world"] }),
@@ -47,11 +47,12 @@ describe("a deny rule of Cilium (F44)", () => {
     "an empty list of peers": ingress({ fromEndpoints: [], ...on("8201") }),
     "another port": egress({ toEntities: ["all"], ...on("25") }),
     "another protocol": ingress(on("8201", { protocol: "UDP" })),
-    "outside DNS servers": egress({ toEntities: ["world"], ...on("53") }),
+    "egress to DNS servers outside the cluster": egress({ toEntities: ["world"], ...on("53") }),
     ICMP: ingress({ fromEntities: ["all"], icmps: [{ fields: [{ type: 8 }] }] }),
-    "the port of a mesh that is not used": ingress(on("15008")),
+    "Istio's port 15008 if ambient mode is not used": ingress(on("15008")),
   }))
-    it(`blocks nothing for ${title}`, async () => assert.equal((await judge(denying(rules))).blocked, false));
+    it(`does not stop the run if it denies ${title}`, async () =>
+      assert.equal((await judge(denying(rules))).blocked, false));
 
   for (const [what, rules] of [
     ["port 8200 and 8201", ingress({ fromEndpoints: [SERVERS] })],
@@ -62,12 +63,12 @@ describe("a deny rule of Cilium (F44)", () => {
     ["the API server", egress({ toCIDR: ["10.0.0.0/8"] })],
     ["the API server", egress(on("6443"))],
   ] as const)
-    it(`stops the run for ${JSON.stringify(rules)}`, async () => {
+    it(`stops the run if it blocks traffic that Raft needs, as ${JSON.stringify(rules)} does`, async () => {
       const { outcome, found } = await judge(denying(rules));
       assert.match(`${outcome} ${found}`, new RegExp(`^FAIL \\w+ x has a deny rule for ${what}[^,]*$`));
     });
 
-  it("counts port 15008 in Istio's ambient mode", async () => {
+  it("stops the run if it denies port 15008 in Istio's ambient mode", async () => {
     const labels = { "istio.io/dataplane-mode": "ambient" };
     assert.match(
       (await judge(denying(ingress(on("15008"))).patch(NS, { metadata: { labels } }))).found,
@@ -75,7 +76,7 @@ describe("a deny rule of Cilium (F44)", () => {
     );
   });
 
-  it("counts only the API server for one node", async () => {
+  it("stops a migration to one node only if it blocks the API server", async () => {
     assert.equal((await judge(denying(ingress(on("8201"))), { replicas: 1 })).outcome, "NONE");
     assert.equal((await judge(denying(egress(on("6443"))), { replicas: 1 })).outcome, "FAIL");
   });

@@ -10,13 +10,13 @@ import {
 
 const rowOf = (fixture: GateFixture, stage: string, id = "autoscalers") => gateRow(fixture, id, { stage });
 
-describe("no evictor in the cutover (I41)", () => {
+describe("the checks for controllers that could evict a server during the migration (I41)", () => {
   const evicting = (fixture = standaloneFixture()) => {
     fixture.kube.put(`${VPAS}/bao`, vpa("Recreate"));
     return fixture;
   };
 
-  it("tells of a VerticalPodAutoscaler before, and stops from cutover on", async () => {
+  it("only announce a VerticalPodAutoscaler in the early stages, and fail from stage cutover on", async () => {
     for (const stage of ["network", "backup"]) {
       const early = await rowOf(evicting(), stage);
       assert.equal(early.outcome, "PASS");
@@ -26,13 +26,13 @@ describe("no evictor in the cutover (I41)", () => {
       assert.equal((await rowOf(evicting(), stage)).outcome, "FAIL", stage);
   });
 
-  it("stops while followers are to join, though the cutover is done", async () => {
+  it("fail on a VerticalPodAutoscaler after the cutover while followers have yet to join", async () => {
     const fixture = evicting(raftFixture());
     for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 1);
     assert.equal((await rowOf(fixture, "replicas")).outcome, "FAIL");
   });
 
-  it("lets those pass that touch no running pod, and those of others", async () => {
+  it("pass VerticalPodAutoscalers that evict no pods or that target other workloads", async () => {
     const fixture = standaloneFixture();
     fixture.kube
       .put(`${VPAS}/off`, vpa("Off"))
@@ -46,7 +46,7 @@ describe("no evictor in the cutover (I41)", () => {
     });
   });
 
-  it("passes where the kinds are not served, and not where they may not be listed", async () => {
+  it("pass if the VerticalPodAutoscaler API is not installed, but give UNKNOWN if listing it is forbidden", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", /verticalpodautoscalers$/, 404, "NotFound");
     assert.equal((await rowOf(fixture, "cutover")).outcome, "PASS");
@@ -54,7 +54,7 @@ describe("no evictor in the cutover (I41)", () => {
     assert.equal((await rowOf(fixture, "cutover")).outcome, "UNKNOWN");
   });
 
-  it("lets pods be that ask Karpenter for peace, and autoscalers to leave them", async () => {
+  it("pass pods whose annotations tell Karpenter and the cluster autoscaler not to evict them", async () => {
     const fixture = standaloneFixture();
     fixture.patch("/api/v1/nodes/node-0", { metadata: { labels: { "karpenter.sh/nodepool": "default" } } });
     const annotations = {

@@ -32,7 +32,7 @@ function planted(plant: (fixture: GateFixture) => unknown): GateFixture {
   return fixture;
 }
 
-/** After the cutover: openbao-0 leads alone. */
+/** Returns the state after the cutover, in which openbao-0 is the only member of Raft. */
 function afterCutover(): GateFixture {
   const fixture = raftFixture().patch(STATEFUL_SET, { spec: { replicas: 1 } });
   fixture.servers["openbao-0"]!.peers!.length = 1;
@@ -43,26 +43,26 @@ function afterCutover(): GateFixture {
 const WARNINGS = ["vote-rights", "sealed-traffic"];
 const waiver = (check: string) => ({ waivers: [{ check, reason: "known", expires: "2026-12-24" }] });
 
-describe("what keeps a follower from joining", () => {
+describe("a hazard that keeps a follower from joining", () => {
   for (const { check, title, plant } of followerHazards.filter((one) => !WARNINGS.includes(one.check)))
-    it(`stops the first preview, but not a move to one node: ${title}`, async () => {
+    it(`stops the first preview, but not a migration to one node: ${title}`, async () => {
       const stops = async (replicas: number) =>
         (await reportOn(planted(plant), { replicas })).rows.filter(({ outcome }) => outcome === "FAIL");
       assert.deepEqual([(await stops(3)).map((row) => row.check.id), await stops(1)], [[check], []]);
     });
 
-  it("does not stop a move whose followers are there", async () => {
+  it("does not stop a migration whose followers have already joined", async () => {
     const fixture = withHook(raftFixture(), "bao operator init");
     assert.equal(blocks(await reportOn(fixture, { stage: "verify" })), false);
   });
 
-  it("leaves no proxy's password in the look", async () => {
+  it("does not leave a proxy's password in the cluster state that the gate has read", async () => {
     const { plant } = followerHazards.find(({ check }) => check === "join-proxy")!;
     assert.doesNotMatch(JSON.stringify(await planted(plant).readState()), /canary@/);
   });
 });
 
-describe("what does no harm to a follower is not reported", () => {
+describe("the gate does not object to a setting that is harmless to followers, such as", () => {
   const harmless: Record<string, (fixture: GateFixture) => unknown> = {
     "the chart's own readiness probe (I5)": (fixture) =>
       withServer(fixture, { readinessProbe: { exec: {} } }),
@@ -80,14 +80,14 @@ describe("what does no harm to a follower is not reported", () => {
         fixture,
         variables({ HTTP_PROXY: "http://proxy:3128", NO_PROXY: "localhost,.svc,.cluster.local" }),
       ),
-    "a proxy for TLS only, where the listener has none": (fixture) =>
+    "a proxy for HTTPS only, if the listener has no TLS": (fixture) =>
       withServer(fixture, variables({ HTTPS_PROXY: "http://proxy:3128" })),
     "a listener on the pod's own address": (fixture) => withListener(fixture, 'address = "POD_IP:8200"'),
     "a cluster_address on loopback, which the Raft config replaces": (fixture) =>
       withListener(fixture, 'address = "0.0.0.0:8200"\n cluster_address = "127.0.0.1:8201"'),
     "the chart's cluster address": (fixture) =>
       withServer(fixture, variables({ BAO_CLUSTER_ADDR: "https://$(HOSTNAME).openbao-internal:8201" })),
-    "certificates of the node": (fixture) =>
+    "CA certificates from a hostPath volume": (fixture) =>
       withServer(
         fixture,
         { volumeMounts: [{ name: "ca", mountPath: "/ca" }], ...variables({ SSL_CERT_FILE: "/ca/all.pem" }) },
@@ -97,7 +97,7 @@ describe("what does no harm to a follower is not reported", () => {
   for (const [title, plant] of Object.entries(harmless))
     it(title, async () => assert.deepEqual(await complaints(planted(plant)), []));
 
-  it("a waiver for the chart's own readiness probe stays valid", async () => {
+  it("the chart's own readiness probe together with a waiver for it", async () => {
     const fixture = withServer(standaloneFixture(), { readinessProbe: { exec: {} } });
     assert.equal(
       blocks(await reportOn(fixture, { stage: "replicas", ...waiver("ordered-ready-probe") })),
@@ -145,7 +145,7 @@ describe("files that only the first server has (I52)", () => {
     ]);
   });
 
-  it("are found in a folder of the node", async () => {
+  it("are found on a hostPath volume", async () => {
     const fixture = withListener(
       standaloneFixture(),
       'address = "[::]:8200"\n}\nseal "static" {\n current_key = "file:///seal/key"',
@@ -160,7 +160,7 @@ describe("files that only the first server has (I52)", () => {
     ]);
   });
 
-  it("are found where an init container makes up a seal's key", async () => {
+  it("are found if an init container generates a random seal key on the data volume", async () => {
     const fixture = withListener(
       standaloneFixture(),
       'address = "[::]:8200"\n}\nseal "static" {\n current_key = "file:///openbao/data/key"',
@@ -176,7 +176,7 @@ describe("files that only the first server has (I52)", () => {
   });
 });
 
-describe("nodes for the followers (I42)", () => {
+describe("the checks that there are nodes for the followers (I42)", () => {
   const pinned = {
     "a fixed nodeName": { nodeName: "node-0" },
     "an affinity to one node's name": {
@@ -192,13 +192,13 @@ describe("nodes for the followers (I42)", () => {
     },
   };
   for (const [title, spec] of Object.entries(pinned))
-    it(`${title} stops the first preview`, async () => {
+    it(`stop the first preview if the pod has ${title}`, async () => {
       const fixture = standaloneFixture().patch(STATEFUL_SET, template(spec));
       assert.deepEqual(await complaints(fixture), ["nodes-for-replicas: 1 of 3 nodes can run a server"]);
       assert.equal(blocks(await reportOn(fixture)), true);
     });
 
-  it("servers may share a node after a warning, unless they take a port of it", async () => {
+  it("only warn if all servers would share a node, but fail if they also use a hostPort", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, template({ affinity: null, nodeName: "node-0" }));
     assert.deepEqual(await complaints(fixture), [
       "servers-apart: all 3 servers would run on the same node, node-0",
@@ -208,7 +208,7 @@ describe("nodes for the followers (I42)", () => {
     assert.deepEqual(await complaints(fixture), ["nodes-for-replicas: 1 of 3 nodes can run a server"]);
   });
 
-  it("a preference for different nodes is enough, if there are enough nodes", async () => {
+  it("accept a mere preference for different nodes if there are enough nodes", async () => {
     const topologySpreadConstraints = [{ topologyKey: "kubernetes.io/hostname", labelSelector: {} }];
     const fixture = standaloneFixture().patch(
       STATEFUL_SET,
@@ -217,7 +217,7 @@ describe("nodes for the followers (I42)", () => {
     assert.deepEqual(await complaints(fixture), []);
   });
 
-  it("a required spread over zones leaves out a node without a zone", async () => {
+  it("do not count a node without a zone label if a spread over zones is required", async () => {
     const topologySpreadConstraints = [
       { topologyKey: "zone", maxSkew: 1, whenUnsatisfiable: "DoNotSchedule", labelSelector: {} },
     ];
@@ -239,10 +239,10 @@ describe("nodes for the followers (I42)", () => {
     assert.deepEqual(await complaints(fixture), []);
   });
 
-  it("can be waived although it passes, because the waiver also switches off the followers' test pods", async () =>
+  it("accept a waiver although they pass, because the waiver also switches off the followers' test pods", async () =>
     assert.equal(blocks(await reportOn(standaloneFixture(), waiver("nodes-for-replicas"))), false));
 
-  it("too few nodes: the remedy offers a single server, and a whole waiver", async () => {
+  it("offer a single server or a complete waiver as the remedy for too few nodes", async () => {
     const fixture = standaloneFixture().patch(STATEFUL_SET, template({ nodeName: "node-0" }));
     const { rows } = await reportOn(fixture);
     const remedy = printed(rows.find(({ check }) => check.id === "nodes-for-replicas")?.remedy);
@@ -250,17 +250,17 @@ describe("nodes for the followers (I42)", () => {
     assert.match(remedy, /waivers\[0\]\.check=nodes-for-replicas.*waivers\[0\]\.expires=2026-12-24/);
   });
 
-  it("a pool that grows on demand can be waived", async () => {
+  it("can be waived for a node pool that grows on demand", async () => {
     const fixture = standaloneFixture().patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
     assert.equal(blocks(await reportOn(fixture, waiver("nodes-for-replicas"))), false);
   });
 });
 
-describe("volumes that are made by hand (F37)", () => {
+describe("the check for PersistentVolumes that are created by hand (F37)", () => {
   const lack = (claims: string) => [
     `free-volumes: no provisioner creates volumes of storage class "local", and there is no free volume for ${claims}`,
   ];
-  /** Free volumes for the audit claims anywhere, and for the data claims on these nodes. */
+  /** Adds free volumes for the audit claims on any node, and for the data claims on these nodes. */
   const withVolumes = (...data: [node: string, more?: object][]) =>
     planted((fixture) => {
       byHand(fixture);
@@ -274,10 +274,10 @@ describe("volumes that are made by hand (F37)", () => {
       }
     });
 
-  it("will do, one on each of the other nodes", async () =>
+  it("passes if each of the other nodes has a free volume", async () =>
     assert.deepEqual(await complaints(withVolumes(["node-2"], ["node-1"])), []));
 
-  it("will do with a class that is a mere name", async () => {
+  it("passes if the volumes' storage class is only a name, without a StorageClass object", async () => {
     const fixture = withVolumes(["node-1"], ["node-2"]);
     fixture.kube.drop("/apis/storage.k8s.io/v1/storageclasses/local");
     const volumeClaimTemplates = [{ metadata: { name: "data" }, spec: { storageClassName: "local" } }];
@@ -290,17 +290,17 @@ describe("volumes that are made by hand (F37)", () => {
   });
 
   const useless: Record<string, [string, object?]> = {
-    "lies on the first server's node": ["node-0"],
-    "shares a node with the other": ["node-1"],
+    "is on the first server's node": ["node-0"],
+    "is on the same node as the other follower's volume": ["node-1"],
     "is too small": ["node-2", { capacity: { storage: "500Mi" } }],
-    "has another class": ["node-2", { storageClassName: "slow" }],
-    "is kept for another claim": ["node-2", { claimRef: { namespace: "openbao", name: "other" } }],
+    "has another storage class": ["node-2", { storageClassName: "slow" }],
+    "is reserved for another claim": ["node-2", { claimRef: { namespace: "openbao", name: "other" } }],
   };
   for (const [title, volume] of Object.entries(useless))
-    it(`one that ${title} does not count`, async () =>
+    it(`does not count a volume that ${title}`, async () =>
       assert.deepEqual(await complaints(withVolumes(["node-1"], volume)), lack("data-openbao-2")));
 
-  it("a user who may not list them is told of that right, and can finish a move that is under way", async () => {
+  it("names the missing permission if volumes may not be listed, and does not block a migration that is under way", async () => {
     const [before, after] = [standaloneFixture(), afterCutover()].map((fixture) => {
       byHand(fixture).kube.fail("*", "/api/v1/persistentvolumes", 403);
       for (const name of ["data", "audit"])
@@ -315,15 +315,15 @@ describe("volumes that are made by hand (F37)", () => {
   });
 });
 
-describe("the preview after a follower was taken out (I33)", () => {
+describe("the preview after a follower's join was undone (I33)", () => {
   for (const [title, peers] of [
-    ["of Raft", []],
+    ["was removed from Raft", []],
     [
-      "but is still a member without a vote",
+      "is still a non-voting member",
       [{ node_id: "openbao-1", address: "openbao-1:8201", leader: false, voter: false }],
     ],
   ] as const)
-    it(`lets the next run go on: ${title}`, async () => {
+    it(`lets the next run continue if that follower ${title}`, async () => {
       const fixture = afterCutover();
       fixture.servers["openbao-0"]!.peers!.push(...peers);
       fixture.kube.put(
@@ -344,9 +344,9 @@ describe("a StatefulSet that somebody has scaled down", () => {
 
   for (const [when, steps, stage] of [
     ["after stage replicas", moved, "verify"],
-    ["by a rollback that is called off", [...moved, "rollback-begin", "rollback-stop"], "replicas"],
+    ["by a rollback that was then cancelled", [...moved, "rollback-begin", "rollback-stop"], "replicas"],
   ] as const)
-    it(`${when}: the gate sends nobody to delete the voters' volumes (hazards I32 and I33)`, async () => {
+    it(`does not make the gate advise deleting the voters' volumes, if it was scaled down ${when} (hazards I32 and I33)`, async () => {
       const fixture = raftFixture();
       fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
       for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);

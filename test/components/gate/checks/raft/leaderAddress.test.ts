@@ -32,7 +32,7 @@ describe("the address to which standbys redirect clients (F113)", () => {
       false,
     ],
   ] as const)
-    it(`gets a remedy that ends the finding, for a certificate with ${title}`, async () => {
+    it(`is reported with a remedy that makes the check pass, for a certificate with ${title}`, async () => {
       const { verdict, fix, advised } = await judged(names, BY_IP);
       const added = /Add the DNS name (\S+) to the certificate/.exec(fix)?.[1];
       assert.deepEqual([verdict, added !== undefined], ["fail", needsName]);
@@ -40,10 +40,10 @@ describe("the address to which standbys redirect clients (F113)", () => {
       if (needsName) assert.equal((await judged(`${names}, DNS:${added}`, advised)).verdict, "pass");
     });
 
-  it("offers the Service's name for the clients' environment", async () =>
+  it("has a remedy that offers the Service's name as the clients' BAO_TLS_SERVER_NAME", async () =>
     assert.match((await judged(SERVICE, BY_IP)).fix, / BAO_TLS_SERVER_NAME=openbao\.openbao\.svc /));
 
-  it("is not judged for a single node, or for an address that all servers share", async () => {
+  it("is not reported for a single node, or if all servers share one address", async () => {
     assert.equal((await judged(SERVICE, BY_IP, { replicas: 1 })).verdict, "not-applicable");
     assert.equal((await judged(SERVICE, "https://bao.example.com")).verdict, "pass");
   });

@@ -48,11 +48,11 @@ describe("check server-egress (I10, F49)", () => {
   });
   const cases: Record<string, readonly [RegExp, ...object[]]> = {
     "passes without a policy": [/^PASS/],
-    "passes a policy that selects by component and allows both": [
+    "passes a policy that selects by component and allows both DNS and the API server": [
       /^PASS/,
       egress(SERVERS, { ...DNS, to: [kubeDns] }, API),
     ],
-    "adds up a default deny and two allow rules": [
+    "passes a default deny together with two policies that allow DNS and the API server": [
       /^PASS/,
       egress({}),
       egress(SERVERS, DNS),
@@ -60,17 +60,20 @@ describe("check server-egress (I10, F49)", () => {
     ],
     "ignores a policy for other pods": [/^PASS/, egress(expression("NotIn"))],
     "accepts a range of ports": [/^PASS/, egress(SERVERS, DNS, { ports: [{ port: 6000, endPort: 7000 }] })],
-    "refuses the port of the Service": [
+    "refuses a rule for the API Service's port 443 if the API server listens on port 6443": [
       /^FAIL: .* reach the API server \(port 6443\)\./,
       egress(SERVERS, DNS, { ports: [{ port: 443 }] }),
     ],
-    "refuses the right port over UDP": [
+    "refuses a rule that allows the API server's port only over UDP": [
       /^FAIL: .* the API server/,
       egress(SERVERS, DNS, { ports: [{ port: 6443, protocol: "UDP" }] }),
     ],
     "refuses blocked DNS while the API server is open": [/^FAIL: .* reach DNS\./, egress(SERVERS, API)],
-    "refuses DNS over TCP only": [/^FAIL: .* reach DNS\./, egress(SERVERS, API, { ports: [{ port: 53 }] })],
-    "refuses a rule for the pods of the namespace": [
+    "refuses a rule that allows DNS only over TCP": [
+      /^FAIL: .* reach DNS\./,
+      egress(SERVERS, API, { ports: [{ port: 53 }] }),
+    ],
+    "refuses a rule that allows egress only to the pods of the namespace": [
       /^FAIL: .* or DNS\./,
       egress(SERVERS, { to: [{ podSelector: {} }] }),
     ],
@@ -79,7 +82,10 @@ describe("check server-egress (I10, F49)", () => {
       egress({}),
       egress(expression("NotIn"), {}),
     ],
-    "refuses a policy for one follower": [/^FAIL: no rule lets openbao-2 reach/, egress(pod(2), DNS)],
+    "refuses a policy that blocks the API server for one follower": [
+      /^FAIL: no rule lets openbao-2 reach/,
+      egress(pod(2), DNS),
+    ],
     "refuses an allow rule for the first server only": [
       /^FAIL: no rule lets openbao-1, openbao-2 reach/,
       egress({}),
@@ -90,15 +96,15 @@ describe("check server-egress (I10, F49)", () => {
       egress({}),
       egress({ matchLabels: { "openbao-active": "true" } }, {}),
     ],
-    "leaves an ipBlock to the probe": [
+    "leaves a rule with an ipBlock to the network probe": [
       /^NONE: stage network tests/,
       egress(SERVERS, DNS, toAddress("10.96.0.1/32")),
     ],
-    "leaves a named port to the probe": [
+    "leaves a rule with a named port to the network probe": [
       /^NONE/,
       egress(SERVERS, API, { ports: [{ port: "dns", protocol: "UDP" }] }),
     ],
-    "leaves an ipBlock for the first server to the probe": [
+    "leaves an ipBlock for the first server to the network probe": [
       /^NONE/,
       egress(pod(0), DNS, toAddress("10.0.0.0/8")),
     ],
@@ -106,7 +112,7 @@ describe("check server-egress (I10, F49)", () => {
       /^UNKNOWN: .* lets openbao-1 reach .* cannot test it$/,
       egress(pod(1), DNS, toAddress("10.0.0.0/8")),
     ],
-    "does not pass an ipBlock if only the probe is allowed more": [
+    "does not pass an ipBlock if another policy allows the probe pods more than the servers": [
       /^UNKNOWN/,
       egress(SERVERS, DNS, toAddress("10.0.0.0/8")),
       egress(expression("NotIn"), API),
@@ -115,18 +121,18 @@ describe("check server-egress (I10, F49)", () => {
   for (const [title, [expected, ...specs]] of Object.entries(cases))
     it(title, async () => assert.match(await verdict(withPolicies(...specs)), expected));
 
-  it("needs no DNS for one node, but the API server", async () => {
+  it("requires the API server but not DNS for a migration to one node", async () => {
     assert.match(await verdict(withPolicies(egress(SERVERS, API)), { replicas: 1 }), /^PASS/);
     assert.match(await verdict(withPolicies(egress(SERVERS, DNS)), { replicas: 1 }), /^FAIL/);
   });
 
-  it("leaves the port to the probe if the user may not read it", async () => {
+  it("leaves the API server's port to the network probe if the user may not read its EndpointSlice", async () => {
     const fixture = withPolicies(egress(SERVERS, DNS, { ports: [{ port: 443 }] }));
     fixture.kube.fail("get", SLICE, 403);
     assert.match(await verdict(fixture), /^NONE: stage network tests/);
   });
 
-  it("does not apply to the host network", async () => {
+  it("does not apply to a server with hostNetwork", async () => {
     const fixture = withPolicies(egress({})).patch(STATEFUL_SET, template({ hostNetwork: true }));
     assert.match(await verdict(fixture), /^NONE/);
   });
@@ -136,7 +142,7 @@ describe("check server-egress (I10, F49)", () => {
     assert.match(await verdict(fixture, { stage: "verify" }), /^NONE/);
   });
 
-  it("prints the missing rule, and says that openbao-raft must not be left alone", async () => {
+  it("prints the missing rule, and the command that deletes the policy openbao-raft if that exists", async () => {
     const fixture = withPolicies(egress(SERVERS, DNS));
     const first = await gateFindings(fixture);
     assert.match(first, /- ports: \[\{ port: 6443, protocol: TCP \}\]/);
@@ -205,8 +211,8 @@ describe("a policy that selects only some servers (F46)", () => {
   });
 });
 
-describe("the input that makes the probe run again", () => {
-  it("changes with the user's policies for the server, and with no others", async () => {
+describe("the digest of the policies, which makes the network probe run again", () => {
+  it("changes only if the user's policies that select the server change", async () => {
     const digest = async (fixture: GateFixture) => policiesDigest(await fixture.readState());
     const own = egress(SERVERS, DNS, toAddress("10.0.0.0/8"));
     const before = await digest(withPolicies(own));
@@ -220,7 +226,7 @@ describe("the input that makes the probe run again", () => {
 });
 
 describe("check host-network", () => {
-  it("warns although no policy closes a port, because the probe pods do not pass the host's firewall", async () => {
+  it("warns although no policy closes a port, because the probe pods do not test the host's firewall", async () => {
     const spec = template({ hostNetwork: true, dnsPolicy: "ClusterFirstWithHostNet" });
     assert.match(await verdict(withPolicies().patch(STATEFUL_SET, spec), {}, "host-network"), /^WARN/);
   });

@@ -38,7 +38,7 @@ describe("stage land on a degraded cluster", () => {
         assert.equal((await fixture.gate(configOf(land))).observed, stage);
       });
 
-    it(`still previews a landed stack with ${fault}`, async () => {
+    it(`is not blocked in a preview of a stack that has already landed, despite ${fault}`, async () => {
       const fixture = raftFixtureAfter("land");
       plant(fixture);
       const { report } = await fixture.gate(configOf(land));
@@ -58,7 +58,7 @@ describe("stage land on a degraded cluster", () => {
     assert.equal(row.outcome, "NONE");
   });
 
-  it("does not take a lost voter for a follower that is being added", async () => {
+  it("does not mistake a lost voter for a follower that is being added", async () => {
     const fixture = raftFixtureAfter("replicas").patch(STATEFUL_SET, { spec: { replicas: 2 } });
     change(0, { peers: [peer(0), peer(1)] })(fixture);
     change(1, { up: false })(fixture);

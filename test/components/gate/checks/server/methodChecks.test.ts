@@ -45,7 +45,7 @@ function reseedFixture(): GateFixture {
   return fixture;
 }
 
-describe("the gate for migration methods besides migrate", () => {
+describe("the gate, for migration methods other than migrate", () => {
   it("lets a healthy source on Raft with one node pass", async () => {
     for (const values of [NONE, { ...NONE, carry: "restore" }]) {
       const report = await judge(soleRaftFixture(), values);
@@ -54,7 +54,7 @@ describe("the gate for migration methods besides migrate", () => {
     }
   });
 
-  it("lets the random node ids pass that the chart gives by default, before the move and after it (I15)", async () => {
+  it("accepts the chart's default random node ids, before and after the migration (I15)", async () => {
     const [source, moved] = [soleRaftFixture(), raftFixture()];
     for (const one of [...Object.values(source.servers), ...Object.values(moved.servers)])
       one.peers = one.peers!.map((peer, at) => ({ ...peer, node_id: `${at}f0e8c1a-1111-4111-8111` }));
@@ -73,14 +73,14 @@ describe("the gate for migration methods besides migrate", () => {
     );
   });
 
-  it("does not take a source on Raft for one that has moved: its checks of early stages still judge", async () => {
+  it("does not treat a source on Raft as already migrated until the journal records the cutover", async () => {
     const before = await judge(soleRaftFixture(), NONE);
     assert.equal(before.observed, "none");
     const after = await judge(noted(soleRaftFixture(), "inventory-cutover", {}), NONE);
     assert.equal(after.observed, "cutover");
   });
 
-  it("lets a lost server be replaced by a snapshot at hand", async () => {
+  it("lets a snapshot file be restored over a server that has lost its data and is uninitialised", async () => {
     const fixture = soleRaftFixture();
     Object.assign(fixture.servers["openbao-0"]!.seal, {
       initialized: false,
@@ -92,7 +92,7 @@ describe("the gate for migration methods besides migrate", () => {
     assert.deepEqual(complaints(report), []);
   });
 
-  it("lets a snapshot at hand grow old once the source is set aside: nobody writes what it lacks (F30)", async () => {
+  it("stops rejecting a snapshot file as too old once the source is set aside, because nobody writes to it any more (F30)", async () => {
     const entries = [
       ["snapshot", "done", { createdAt: "2026-11-23T08:30:00.000Z" }],
       ["set-aside", "done"],
@@ -108,15 +108,15 @@ describe("the gate for migration methods besides migrate", () => {
 
   for (const [what, change] of [
     ["whose cluster has no quorum", { health: 429, isLeader: false }],
-    ["that was made anew, and does not know the stored token", { token: "s.ofTheNewStore" }],
+    ["that was reinitialised and does not know the stored token", { token: "s.ofTheNewStore" }],
   ] as const)
-    it(`lets a snapshot at hand take the place of a server ${what} (F27)`, async () => {
+    it(`lets a snapshot file be restored over a server ${what} (F27)`, async () => {
       const fixture = soleRaftFixture();
       Object.assign(fixture.servers["openbao-0"]!, change);
       assert.deepEqual(complaints(await judge(fixture, { ...FROM_FILE, stage: "cutover" })), []);
     });
 
-  it("takes no other carry than that which has set the old store aside, until a rollback (H2, F19)", async () => {
+  it("accepts only migration methods that fit the steps already run once the old store is set aside, until a rollback or landing (H2, F19)", async () => {
     const judgeAll = (fixture: GateFixture) =>
       Promise.all(
         [{}, NONE, { ...NONE, carry: "restore" }, FROM_FILE, RESEED].map(async (values) => {
@@ -141,24 +141,24 @@ describe("the gate for migration methods besides migrate", () => {
     }
   });
 
-  it("takes an uninitialised server for a fault on any other path (I2)", async () => {
+  it("blocks an uninitialised server with the method none (I2)", async () => {
     const fixture = soleRaftFixture();
     Object.assign(fixture.servers["openbao-0"]!.seal, { initialized: false, sealed: true });
     assert.equal(blocks(await judge(fixture, NONE)), true);
   });
 
-  it("asks a source on Raft for no proof that an earlier try with migrate has left (F24)", async () => {
+  it("ignores, for a source on Raft, the key proof that an earlier attempt with migrate recorded (F24)", async () => {
     const fixture = noted(soleRaftFixture(), "key-proof", { store: "store", fingerprint: "of another key" });
     const { rows } = await judge(fixture, { ...NONE, carry: "restore", stage: "cutover" });
     const row = rows.find(({ check }) => check.id === "key-proven");
     assert.equal(row?.judgement.verdict, "not-applicable");
   });
 
-  it("lets a reseed pass whose template is there", async () => {
+  it("passes a reseed whose CronJob template exists", async () => {
     assert.deepEqual(complaints(await judge(reseedFixture(), RESEED)), []);
   });
 
-  it("lets a run go on whose journal tells of the claimed init, and a new one after a rollback (F5)", async () => {
+  it("passes a reseed whose journal explains the recorded initialisation, and a new reseed after a rollback (F5)", async () => {
     const going = noted(claimed(reseedFixture(), "kept"), "set-aside", {});
     assert.deepEqual(complaints(await judge(going, RESEED)), []);
     const back = claimed(reseedFixture(), "not-made");
@@ -166,7 +166,7 @@ describe("the gate for migration methods besides migrate", () => {
     assert.deepEqual(complaints(await judge(back, RESEED)), []);
   });
 
-  it("lets a reseed go on whose init call failed: the key Secret is empty until it is made again (F15)", async () => {
+  it("accepts placeholders in the key Secret only while the initialisation of a reseed is unfinished (F15)", async () => {
     const fixture = reseedFixture();
     const placeholder = base64(PLACEHOLDER);
     fixture.patch(SECRET, { data: { "unseal-key": placeholder, "root-token": placeholder } });

@@ -29,19 +29,19 @@ async function verdict(
 const CERTIFICATE = ' tls_cert_file = "/c"\n tls_key_file = "/k"\n';
 
 describe("gate check listener-tls (F61)", () => {
-  it("lets a listener with TLS pass when the config says how it is trusted, and the config can be converted", async () => {
+  it("passes a listener with TLS if the stack's config names its CA, and the server config can be converted", async () => {
     const { verdict: said, server } = await verdict(CERTIFICATE, WITH_TLS);
     assert.equal(said, "pass");
     assert.equal(server.known && server.value?.fault, undefined);
   });
 
-  it("stops for TLS on one side only", async () => {
+  it("fails if only the listener or only the stack's config uses TLS", async () => {
     assert.equal((await verdict(CERTIFICATE, {})).verdict, "fail");
     assert.equal((await verdict(" tls_disable = 1\n", WITH_TLS)).verdict, "fail");
     assert.equal((await verdict(" tls_disable = 1\n", {})).verdict, "pass");
   });
 
-  it("is told by the first preview: the checks that ask the server know only that it gives no answer", async () => {
+  it("reports in the first preview that TLS is on but the config key tls is not set", async () => {
     const fixture = standaloneFixture();
     const config = `listener "tcp" {\n${CERTIFICATE}}\nstorage "file" {\n path = "/d"\n}\n`;
     fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config } } } } });
@@ -49,7 +49,7 @@ describe("gate check listener-tls (F61)", () => {
     assert.deepEqual([outcome, found], ["FAIL", "TLS is on, openbao-migration:tls is not set"]);
   });
 
-  it("stops for a listener that asks the program for a certificate", async () => {
+  it("fails for a listener that requires a client certificate", async () => {
     const mutual = `${CERTIFICATE} tls_client_ca_file = "/ca"\n tls_require_and_verify_client_cert = true\n`;
     const { verdict: said, found } = await verdict(mutual, WITH_TLS);
     assert.equal(said, "fail");
@@ -73,7 +73,7 @@ describe("gate check plaintext-listener (F61)", () => {
   const told = async (listener: string, fixture = raftFixture()) =>
     (await verdict(listener, {}, check("plaintext-listener"), fixture)).verdict;
 
-  it("warns of a listener without TLS, once the move is made", async () => {
+  it("warns about a listener without TLS, but only after the migration", async () => {
     assert.equal(await told(" tls_disable = 1\n"), "fail");
     assert.equal(await told(CERTIFICATE), "pass");
     assert.equal(await told(" tls_disable = 1\n", standaloneFixture()), "not-applicable");

@@ -11,7 +11,7 @@ function withCapacity(template: string, storage: string, fixture = standaloneFix
 }
 
 describe("check follower-claim-size", () => {
-  it("says nothing about a capacity that was rounded up, or with one node", async () => {
+  it("reports nothing if the capacity was only rounded up, or if there is one node", async () => {
     assert.equal((await gateRow(withCapacity("audit", "10Gi"), ID)).outcome, "NONE");
     assert.equal((await gateRow(withCapacity("data", "11G"), ID)).outcome, "NONE");
     assert.equal((await gateRow(withCapacity("data", "40Gi"), ID, { replicas: 1 })).outcome, "NONE");
@@ -21,7 +21,7 @@ describe("check follower-claim-size", () => {
     assert.match(await gateFindings(withCapacity("audit", "20Gi")), /auditStorage: \{ size: "20Gi" \}/);
   });
 
-  it("leaves the StatefulSet alone while the release is paused", async () => {
+  it("advises resizing the followers' claims, and not recreating the StatefulSet, while the release is paused", async () => {
     const fixture = withCapacity("data", "20Gi", unwatchedCutover("serving"));
     const findings = await gateFindings(fixture, { stage: "replicas" });
     assert.match(findings, /patch pvc data-openbao-1 data-openbao-2 .*20Gi/);

@@ -54,7 +54,7 @@ describe("check selinux-enforced (F22)", () => {
   const outcome = async (fixture: GateFixture, values = {}) =>
     (await gateRow(fixture, "selinux-enforced", { stage: "backup", ...values })).outcome;
 
-  it("stops the run until the running pod has the level, too", async () => {
+  it("fails on Bottlerocket until both the StatefulSet and the running pod have an SELinux level", async () => {
     const fixture = onBottlerocket();
     assert.equal(await outcome(fixture), "FAIL");
     assert.equal(await outcome(fixture.patch(STATEFUL_SET, template({ securityContext }))), "FAIL");
@@ -62,7 +62,7 @@ describe("check selinux-enforced (F22)", () => {
     assert.equal(await outcome(fixture.patch(`${NS}/pods/openbao-0`, { spec: { securityContext } })), "PASS");
   });
 
-  it("accepts a level of the server's container, which the Jobs then get", async () => {
+  it("accepts an SELinux level on the server's container, and the Jobs get that level", async () => {
     const server = { name: "openbao", securityContext };
     const spec = { containers: [server], securityContext: { seLinuxOptions: { level: "s0:c9" } } };
     const fixture = onBottlerocket()
@@ -72,7 +72,7 @@ describe("check selinux-enforced (F22)", () => {
     assert.deepEqual(podSecurity(spec, server).seLinuxOptions, securityContext.seLinuxOptions);
   });
 
-  it("counts another node only if a follower can run there", async () => {
+  it("fails for another Bottlerocket node only if a follower can run there", async () => {
     assert.equal(await outcome(onBottlerocket(1)), "FAIL");
     assert.equal(await outcome(onBottlerocket(1), { replicas: 1 }), "NONE");
     const spec = { taints: [{ key: "gpu", effect: "NoSchedule" }] };

@@ -36,7 +36,7 @@ const OWN_CLAIM = { name: "store", persistentVolumeClaim: { claimName: "bao-stor
 describe("a store that is not at the top of the chart's data volume (F37)", () => {
   const cases: [title: string, make: (fixture: GateFixture) => GateFixture, ...words: RegExp[]][] = [
     [
-      "on a claim of the user's",
+      "on the user's own claim",
       (fixture) => onOwnVolume(fixture, OWN_CLAIM),
       /is on claim bao-store, which server\.volumes names/,
       /Copy the store to the claim data-openbao-0, and leave claim bao-store as it is/,
@@ -44,13 +44,13 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       /kubectl -n \w+ delete statefulset openbao --cascade=orphan/,
     ],
     [
-      "on a hostPath volume with the name of the chart's",
+      "on a hostPath volume that has the name of the chart's volume",
       (fixture) => onOwnVolume(fixture, { name: "data", hostPath: { path: "/srv/bao" } }),
       /rename "data" to "old-store"/,
       /name: "old-store", mountPath: \/old/,
     ],
     [
-      "on a claim of the user's with the name of the chart's",
+      "on the user's own claim that has the name of the chart's claim",
       (fixture) =>
         onOwnVolume(fixture, { name: "store", persistentVolumeClaim: { claimName: "data-openbao-0" } }).patch(
           "/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0",
@@ -68,7 +68,7 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       /^(?![^]*--cascade)/,
     ],
     [
-      "beside the mount, under a longer name",
+      "in a folder whose path only begins like the mount path",
       (fixture) => storeAt(fixture, "/openbao/data2"),
       /own file system/,
     ],
@@ -86,20 +86,20 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
     ],
   ];
   for (const [title, make, ...words] of cases)
-    it(`gives one finding in the first preview, with its steps: ${title}`, async () => {
+    it(`gives exactly one finding with instructions in the first preview, if it is ${title}`, async () => {
       const found = await gateFindings(make(standaloneFixture()));
       assert.deepEqual(idsOf(found), ["store-place"]);
       for (const one of [/^\nFix these first:/, ...words]) assert.match(found, one);
     });
 
-  it("is none where the chart mounts that volume elsewhere, or the path has a slash at its end", async () => {
+  it("is not reported if the chart's volume is merely mounted at another path, or the path ends in a slash", async () => {
     const fixture = storeAt(standaloneFixture(), "/vault/data/", [
       { name: "data", mountPath: "/vault/data" },
     ]);
     assert.equal(await gateFindings(fixture), "");
   });
 
-  it("may stay on Raft where no follower lacks its folder", async () => {
+  it("is accepted on Raft if there is only one node, or an init container creates its folder", async () => {
     const fixture = rendered(soleRaftFixture(), RAFT_CONFIG.replace("/openbao/data", "/openbao/data/raft"));
     assert.equal((await gateRow(fixture, "store-place", NONE)).outcome, "FAIL");
     assert.equal((await gateRow(fixture, "store-place", { ...NONE, replicas: 1 })).outcome, "PASS");
@@ -108,11 +108,11 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
     assert.equal((await gateRow(fixture, "store-place", NONE)).outcome, "PASS");
   });
 
-  describe("is brought there by the init container that the finding prints", () => {
+  describe("is moved there by the init container that the finding prints, which", () => {
     let folder: string;
     beforeEach(() => (folder = tempFolder("volumes")));
 
-    /** @returns what runs its script on folders of this machine */
+    /** Returns a function that runs the init container's script on local folders. */
     async function moverOf(fixture: GateFixture, files: string[]): Promise<() => void> {
       const lines = (await gateFindings(fixture)).split("\n");
       const yaml = lines.slice(lines.findIndex((line) => line.trim() === "server:"));
@@ -136,7 +136,7 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
     }
     const top = (volume: string) => readdirSync(join(folder, volume)).filter((name) => !name.startsWith("."));
 
-    it("from a folder, also one that has the name of an entry; a second start changes nothing", async () => {
+    it("moves it out of a subfolder, even one named like a folder of the store, and changes nothing on a second start", async () => {
       const files = ["new/sys/core/_keyring", "new/sys/sys/_policy"];
       const start = await moverOf(storeAt(standaloneFixture(), "/openbao/data/sys"), files);
       start();
@@ -144,7 +144,7 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       assert.deepEqual([top("new"), top("new/sys")], [["core", "sys"], ["_policy"]]);
     });
 
-    it("with the server's resources, without which a quota would reject the restarted pod", async () => {
+    it("has the server's resources, without which a quota would reject the restarted pod", async () => {
       const fixture = storeAt(standaloneFixture(), "/openbao/data/sys");
       const [own] = listAt(fixture.kube.peek(STATEFUL_SET), "spec", "template", "spec", "containers");
       const containers = [{ ...(own as object), resources: { limits: { cpu: "1" } } }];
@@ -152,13 +152,13 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
       assert.match(await gateFindings(fixture), /resources: \{"limits":\{"cpu":"1"\}\}/);
     });
 
-    it("from another volume, which stays as it is", async () => {
+    it("copies it from another volume, and leaves that volume unchanged", async () => {
       const files = ["old/core/_keyring", "old/lost+found/x", "new/.part/half"];
       (await moverOf(onOwnVolume(standaloneFixture(), OWN_CLAIM), files))();
       assert.deepEqual([top("new"), top("old")], [["core"], ["core", "lost+found"]]);
     });
 
-    it("never over another store, which the server would then serve", async () => {
+    it("refuses to overwrite another store on the data volume", async () => {
       const start = await moverOf(onOwnVolume(standaloneFixture(), OWN_CLAIM), [
         "old/core/_new",
         "new/core/_stale",
@@ -170,21 +170,21 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
 });
 
 describe("a server on Raft in mode standalone (I29)", () => {
-  it("gives one finding, with the config that mode ha lacks", async () => {
+  it("gives exactly one finding, which shows the config that mode ha needs", async () => {
     const found = await gateFindings(standaloneOnRaft(NO_JOIN), NONE);
     assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
     assert.match(found, /leader_api_addr = "http:\/\/openbao-2\.openbao-internal[^]*service_registration/);
     assert.doesNotMatch(found, /flipped|carry none/);
   });
 
-  it("names the migration method, too, where the config has the default", async () => {
+  it("is also told to set the migration method none if the config has the default method", async () => {
     const found = await gateFindings(standaloneOnRaft());
     assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
     assert.match(found, /pulumi config set-all .* openbao-migration:carry=none/);
     assert.doesNotMatch(found, /retry_join/);
   });
 
-  it("is told by the Services where another tool applies the chart", async () => {
+  it("is recognised by the missing active Service if another tool applies the chart", async () => {
     const fixture = standaloneOnRaft();
     fixture.kube.drop(RELEASE);
     const outcome = async () =>
@@ -196,7 +196,7 @@ describe("a server on Raft in mode standalone (I29)", () => {
 });
 
 describe("a finding about the server config", () => {
-  it("keeps the words that it quotes", async () => {
+  it("quotes the name of an unknown setting, but not its value", async () => {
     const config =
       'listener "tcp" { tls_disable = 1 }\nstorage "file" {\n path = "/openbao/data"\n pth = "canary"\n}';
     const { found } = await gateRow(
@@ -208,11 +208,11 @@ describe("a finding about the server config", () => {
   });
 });
 
-describe("whatever else accesses the files of the data volume (F30)", () => {
+describe("other workloads that access the files of the data volume (F30)", () => {
   const usersIn = async (fixture: GateFixture) =>
     (await gateRow(fixture, "volume-users")).found.match(/(?<=^|, ).*?(?= accesses)/g);
 
-  it("is named: CronJobs, also those that reach in with kubectl, pods and sidecars", async () => {
+  it("are listed if they are pods, sidecars or CronJobs, including CronJobs that use kubectl exec", async () => {
     const fixture = standaloneFixture();
     const reaching = { containers: [{ args: ["kubectl exec openbao-0 -- tar -c /openbao/data"] }] };
     fixture.kube
@@ -232,7 +232,7 @@ describe("whatever else accesses the files of the data volume (F30)", () => {
     ]);
   });
 
-  it("is named while this program has paused it, and not where its user has, or it takes snapshots", async () => {
+  it("are listed if this program has paused them, but not if the user has suspended them or they only take snapshots", async () => {
     const fixture = standaloneFixture();
     const metadata = { annotations: { "openbao-raft-migration/paused": "me" } };
     fixture.kube
@@ -245,7 +245,7 @@ describe("whatever else accesses the files of the data volume (F30)", () => {
     assert.deepEqual(await usersIn(fixture), ["CronJob paused"]);
   });
 
-  it("gives one finding in the first preview where it can write all the time", async () => {
+  it("give exactly one finding in the first preview if they can write at any time", async () => {
     const fixture = standaloneFixture();
     fixture.kube.put(`${NS}/pods/browser`, { spec: onDataVolume(false) });
     assert.deepEqual(idsOf(await gateFindings(fixture)), ["volume-writers"]);
@@ -265,7 +265,7 @@ describe("mutating webhooks that cannot touch the server's labels (I9)", () => {
     },
   };
   for (const [title, hook] of Object.entries(hooks))
-    it(`are not named: ${title}`, async () => {
+    it(`are not reported, for example ${title}`, async () => {
       const fixture = standaloneFixture();
       fixture.kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/x", {
         webhooks: [hook],
@@ -274,7 +274,7 @@ describe("mutating webhooks that cannot touch the server's labels (I9)", () => {
     });
 });
 
-describe("delivery helm, where another tool owns the release and Helm has its record (I1)", () => {
+describe("delivery helm, if another tool may own the Helm release (I1)", () => {
   const fit = (fixture: GateFixture, more = {}) =>
     gateRow(fixture, "delivery-fits", { delivery: "helm", ...more });
   const written = (manager: string, ...path: string[]) => ({
@@ -307,19 +307,19 @@ describe("delivery helm, where another tool owns the release and Helm has its re
     ['the program "addon-controller"', recordedBy("addon-controller")],
   ];
   for (const [tool, mark] of tools)
-    it(`is refused, and delivery external is taken: ${tool}`, async () => {
+    it(`is refused, and delivery external is accepted, if ${tool} applies the chart`, async () => {
       const fixture = mark(helmFixture());
       const { outcome, found } = await fit(fixture);
       assert.deepEqual([outcome, found], ["FAIL", `${tool} applies the chart`]);
       assert.equal((await fit(fixture, { delivery: "external" })).outcome, "PASS");
     });
 
-  it("passes where Helm's own command, or a restored backup, wrote the record", async () => {
+  it("passes if the helm command or a restored backup wrote Helm's release record", async () => {
     for (const manager of ["Helm", "helm", "velero-server"])
       assert.equal((await fit(recordedBy(manager)(helmFixture()))).outcome, "PASS", manager);
   });
 
-  it("lets a move that has begun end, or go back", async () => {
+  it("is not refused for a migration that has already begun, or for a rollback", async () => {
     const fixture = byK3s(helmFixture());
     assert.equal((await fit(fixture, { rollback: true })).outcome, "PASS");
     journalled(fixture, "pause", {});

@@ -35,31 +35,31 @@ async function rowOf(fixture: GateFixture, values: Record<string, unknown> = {})
   return report.rows.find((one) => one.check.id === "data-room")!;
 }
 
-describe("gate: room for the copy (F33)", () => {
-  it("asks for exactly what step file-copy asks for", () => {
+describe("check data-room (F33)", () => {
+  it("requires exactly as much free space as step file-copy does", () => {
     const script = readFileSync("components/jobs/fileCopy.sh", "utf8");
     const [, times, over, marginKiB] = /used \* (\d+) \/ (\d+) \+ (\d+)/.exec(script)!.map(Number);
     assert.equal(times! / over!, COPY_FACTOR);
     assert.equal(marginKiB! * 1024, RAFT_FLOOR);
   });
 
-  it("lets the exact amount through, and stops at one byte less", async () => {
+  it("passes with exactly the required space, and fails with one byte less", async () => {
     assert.equal((await rowOf(fixtureWith(NEEDED))).outcome, "PASS");
     assert.equal((await rowOf(fixtureWith(NEEDED - 1))).outcome, "FAIL");
   });
 
-  it("takes no half-made copy for data: a backup that was killed can go on", async () => {
+  it("does not apply once the backup copy has begun, so that a killed backup can continue", async () => {
     const row = await rowOf(journalled(fixtureWith(NEEDED - 1), "file-copy", {}));
     assert.equal(row.outcome, "NONE");
     assert.match(row.judgement.found, /the backup copy has begun/);
   });
 
-  it("asks nothing of a carry that makes no file copy", async () => {
+  it("requires no space for a migration method that does not copy the store", async () => {
     const row = await rowOf(fixtureWith(0), { carry: "none" });
     assert.equal(row.judgement.found, "this migration method does not copy the store");
   });
 
-  it("asks for the Raft store once more where the old one is set aside on the same volume", async () => {
+  it("requires space for a second Raft store if the old one is set aside on the same volume", async () => {
     for (const values of [{ ...NONE, carry: "restore" }, RESEED]) {
       const room = USED + RAFT_FLOOR;
       const config = { ...values, stage: "backup" };
@@ -70,7 +70,7 @@ describe("gate: room for the copy (F33)", () => {
     assert.equal(row.judgement.found, "no old Raft store is kept next to the new one");
   });
 
-  it("stops nobody who may not ask the kubelets: the step measures before it copies", async () => {
+  it("leaves the measurement to step file-copy if the user may not read the kubelet's statistics", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", /stats\/summary$/, 403, "Forbidden");
     assert.match((await rowOf(fixture)).judgement.found, /Forbidden; step file-copy measures/);
