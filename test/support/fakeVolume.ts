@@ -109,7 +109,7 @@ export class FakeVolume extends JobScript {
     this.put("vault.db", all.map(([path, content]) => `${path}:${content}\n`).join(""));
   }
 
-  /** Leaves what the trial of the rollback leaves, for a store without other mount tables. */
+  /** Writes the files that the rollback's trial leaves behind, for a store without other mount tables. */
   putRollbackTables(): void {
     const digest = createHash("sha256").update(OF_A_RAFT_SERVER[RAFT_TABLE]!).digest("hex");
     this.put(`${KEEP}/file-tables/files/core/_mounts`, entry("joined"));

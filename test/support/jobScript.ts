@@ -20,10 +20,10 @@ import { tempFolder } from "./tempFolder";
 
 const JOBS = resolve(__dirname, "../../components/jobs");
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
-/** OpenBao's image has busybox's shell and tools; where this machine has none, its own have to do. */
+/** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */
 const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];
 
-/** What a Job's script left. */
+/** The outcome of a Job's script. */
 export interface ScriptRun {
   readonly code: number | null;
   /** The termination message, parsed. */
@@ -31,7 +31,10 @@ export interface ScriptRun {
   readonly output: string;
 }
 
-/** Tools in place of this machine's. Busybox's shell runs its own tools whatever PATH says, so another shell runs then. */
+/**
+ * Tools that replace this machine's. Busybox's shell ignores PATH for its own tools, so another shell is used
+ * if these are set.
+ */
 export interface Tools {
   /** The run has these and no others. @default all that this machine has */
   readonly only?: readonly string[];
@@ -39,17 +42,19 @@ export interface Tools {
   readonly fakes?: Readonly<Record<string, string>>;
   /** @default /bin/sh */
   readonly shell?: readonly [file: string, ...args: string[]];
-  /** The user that it runs as, who must own `dir`: only root may choose. @default this process's */
+  /**
+   * The user that runs the script, who must own `dir`. Only root can set this. @default this process's user
+   */
   readonly uid?: number;
 }
 
-/** The tools that a Job's script asks for before it begins. */
+/** Returns the tools that a Job's script requires before it begins. */
 export function toolsOf(script: string): string[] {
   const text = readFileSync(join(JOBS, script), "utf8").replaceAll("\\\n", "");
   return (/^require_tools "\$EXIT_MISSING_TOOL" (.+)$/m.exec(text)?.[1] ?? "").trim().split(/\s+/);
 }
 
-/** A Job's script on a folder in place of the volume, with a fake `bao` in place of the real one. */
+/** Runs a Job's script on a local folder instead of the volume, with a fake `bao`. */
 export class JobScript {
   readonly dir = tempFolder("job-script");
   readonly data = join(this.dir, "data");
@@ -109,7 +114,10 @@ export class JobScript {
     return readFileSync(join(this.data, path), "utf8");
   }
 
-  /** Runs the real script; only its fixed folders are moved, and short mount ids are allowed. `bao` is the body of the fake, `files` lie in /job. */
+  /**
+   * Runs the real script, with its fixed folders moved and short mount ids allowed. `bao` is the body of the
+   * fake, and `files` are put into /job.
+   */
   run(bao: string, files: Readonly<Record<string, string>> = {}, tools?: Tools): ScriptRun {
     const [work, bin, job] = ["work", "bin", "job"].map((name) => join(this.dir, name)) as [
       string,
@@ -209,7 +217,10 @@ export class JobScript {
   }
 }
 
-/** A `bao operator migrate` that copies every entry both ways, as the real one does: it reads files named "_..." alone. */
+/**
+ * A `bao operator migrate` that copies every entry in both directions. Like the real one, it reads only files
+ * named "_...".
+ */
 export const COPYING_BAO = `
 case "$*" in
   *forth.hcl*)
@@ -228,5 +239,5 @@ export const CANCELED = "echo 'Error migrating: context canceled' >&2";
 /** Before a command in a fake tool: runs the real one. */
 export const REAL = "PATH=/usr/bin:/bin";
 
-/** A fake `df` for a data volume with that much room. */
+/** A fake `df` for a data volume with this much free space. */
 export const df = (freeKiB: number) => `echo Filesystem; echo "disk 9 9 ${freeKiB} 99% /data"`;

@@ -6,7 +6,10 @@ import { type StepFixture, JOBS } from "./fixtures/stepContext";
 
 const JOB = `${JOBS}/openbao-raft-key-proof`;
 
-/** Plays the Job's controller: each Job ends at once with the next slice of the store's entries. */
+/**
+ * Imitates the Job controller: each Job ends at once, with the requested slice of the store's keys and
+ * keyring.
+ */
 export function provesKeys(
   fixture: StepFixture,
   store: SealedStore,

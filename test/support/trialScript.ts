@@ -16,7 +16,7 @@ const SOURCE =
   'listener "tcp" {\n  address = "[::]:8200"\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n';
 
 export interface TrialOptions {
-  /** Its folder `data` is the volume, with the file storage of a server that is stopped. */
+  /** The subfolder `data` is the volume, with the file storage of a stopped server. */
   readonly folder: string;
   /** The server's binary. */
   readonly bao: string;
@@ -25,13 +25,13 @@ export interface TrialOptions {
   readonly key: string;
   readonly token: string;
   readonly quiet: readonly string[];
-  /** The storage paths of the mounts whose entries start 4 has. @default none */
+  /** The storage paths of the mounts whose entries only the test server of start 4 gets. @default none */
   readonly unloaded?: readonly string[];
   /** A `seal` stanza, or other settings of the source's config. @default none */
   readonly seal?: string;
   /** Variables of the pod. */
   readonly env?: Readonly<Record<string, string>>;
-  /** Runs trialBack.sh in its place, on a Raft store; this fills its empty server. @default trial.sh */
+  /** If set, trialBack.sh runs instead of trial.sh, and this function fills its empty Raft server. */
   readonly back?: (running: RunningTestServer) => Promise<void>;
 }
 
@@ -127,7 +127,7 @@ export async function runTrial(
     await seen(async () => (await health(copy)) === 200);
     if (child.exitCode === null)
       await at(start, copy).catch((error: unknown) => {
-        // The script ends its server, and then itself.
+        // The script stops its server, and then exits.
         child.kill();
         throw error;
       });
