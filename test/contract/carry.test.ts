@@ -15,19 +15,21 @@ const ENTRIES = [
   "sys/policy/_default",
 ];
 
-/** carry.sh with the real `bao operator migrate`: what the fake one of the other tests takes for granted. */
-describe("the carry by the real OpenBao (hazards F18, F20)", () => {
+/**
+ * Runs carry.sh with the real `bao operator migrate`, to confirm what the fake in the other tests assumes.
+ */
+describe("carry.sh with the real OpenBao (hazards F18, F20)", () => {
   let script: JobScript;
   before(() => ensureTools(() => undefined, ["bao"]));
   beforeEach(() => {
     script = new JobScript("carry.sh");
-    // A line break at the end, as the server's own files have it.
+    // Each file ends with a line break, as those that the server writes do.
     for (const path of ENTRIES) script.put(path, '{"Value":"eA=="}\n');
     script.put("audit/audit.log", "{}");
     script.put("plugins/some-plugin", "binary");
   });
 
-  /** @param bao how migrate is run */
+  /** @param bao the shell command that runs migrate */
   function carried(bao = `exec ${toolPath("bao")} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES, more = {}) {
     const configs = Object.entries(migrateConfigs("openbao", maxEntry)).map(([name, text]) => [
       name,
@@ -36,20 +38,20 @@ describe("the carry by the real OpenBao (hazards F18, F20)", () => {
     return script.run(bao, { ...Object.fromEntries(configs), ...more } as Record<string, string>);
   }
 
-  it("proves each entry, and passes over files that are not the file storage's", () => {
+  it("copies and verifies every entry, and skips files that do not belong to the file storage", () => {
     const { code, result, output } = carried();
     assert.equal(code, 0, output);
     assert.deepEqual([result["entries"], result["copied"]], [6, 6]);
     assert.equal(script.read("audit/audit.log"), "{}");
   });
 
-  it("waits for no election timeout, which would be a second or more", () => {
+  it("runs migrate with an election timeout of 40 ms instead of a second or more", () => {
     assert.equal(carried().code, 0);
     const log = readFileSync(join(script.dir, "work/forth.log"), "utf8");
     assert.match(log, /HeartbeatTimeout:40000000, ElectionTimeout:40000000,.*LeaderLeaseTimeout:20000000,/);
   });
 
-  it("uses the ordinary timeout if the build refuses the multiplier, as a 32-bit build does", () => {
+  it("falls back to the ordinary election timeout if the build rejects the multiplier, as a 32-bit build does", () => {
     // The number is made too large for 64 bits, and the message gets the original number back.
     const { code, result, output } = carried(`sed -i -E 's/(multiplier = "[0-9]{10,})/\\1999999/' "\${3#*=}"
 { ${toolPath("bao")} "$@" 2>&1 >&3 | sed 's/999999"/"/' >&2; } 3>&1`);
@@ -57,7 +59,9 @@ describe("the carry by the real OpenBao (hazards F18, F20)", () => {
     assert.match(readFileSync(join(script.dir, "work/forth.log"), "utf8"), /ElectionTimeout:1000000000,/);
   });
 
-  /** Gets the signal once it has copied so many entries; the way back is left alone. */
+  /**
+   * Sends the signal to migrate once it has copied this many entries to Raft. The read-back runs undisturbed.
+   */
   const endedAt = (entries: number, signal: string) => `
 case "$*" in *forth.hcl*) ;; *) exec ${toolPath("bao")} "$@" ;; esac
 ${toolPath("bao")} "$@" &
@@ -69,8 +73,8 @@ wait $!`;
     ["TERM", "F16"],
     ["KILL", "F17"],
   ] as const)
-    it(`accepts no part of a migrate that gets SIG${signal}, and carries all at the next try (${row})`, () => {
-      // The last half takes a third of a second: the signal comes within it.
+    it(`discards the partial copy if migrate gets SIG${signal}, and copies everything on the next run (${row})`, () => {
+      // Copying the second half takes a third of a second, which is long enough for the signal to arrive.
       for (let n = 0; n < 7994; n++) script.put(`logical/m1/_${n}`, '{"Value":"eA=="}\n');
       for (const entries of [100, 2000, 4000]) {
         const { code, result, output } = carried(endedAt(entries, signal));
@@ -83,7 +87,7 @@ wait $!`;
       assert.deepEqual([again.code, again.result["entries"]], [0, 8000], again.output.slice(-2000));
     });
 
-  it("carries a secret of 1.5 MB with the planned limit, and refuses it with Raft's default (F21)", () => {
+  it("copies a secret of 1.5 MB with the planned max_entry_size, but fails with Raft's default (F21)", () => {
     const file = `{"Value":"${Buffer.alloc(1_500_000, "x").toString("base64")}"}\n`;
     script.put("logical/m1/_large", file);
     const refused = carried();
@@ -93,14 +97,14 @@ wait $!`;
     assert.deepEqual([code, result["entries"], result["copied"]], [0, 7, 7], output.slice(-2000));
   });
 
-  it("names an entry that is too large among many, where migrate drops its error (F21)", () => {
+  it('reports "too large" for one oversized entry among many, although migrate then hides its error (F21)', () => {
     script.put("logical/m1/_large", `{"Value":"${Buffer.alloc(1_500_000, "x").toString("base64")}"}\n`);
     for (let n = 0; n < 3000; n++) script.put(`logical/m2/_${n}`, '{"Value":"eA=="}\n');
     const { code, result, output } = carried();
     assert.deepEqual([code, result["why"]], [30, "too large"], output.slice(-2000));
   });
 
-  it("stops at a link that leads nowhere, which step file-copy finds beforehand", () => {
+  it("fails on a dangling symbolic link, which step file-copy would have found beforehand", () => {
     symlinkSync("/nowhere", join(script.data, "audit/current"));
     assert.equal(carried().code, 30);
   });

@@ -55,7 +55,7 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
     rmSync(folder, { recursive: true });
   });
 
-  it("is made by the same two commands on both pages", () => {
+  it("is created by the same two commands in security.md and in openbao-policy.hcl", () => {
     assert.equal(commandsIn("security.md").length, 2);
     assert.deepEqual(commandsIn("openbao-policy.hcl"), commandsIn("security.md"));
   });
@@ -76,9 +76,9 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
     return taken;
   }
 
-  it("has what the gate asks for", () => assertGateIsSatisfied(token));
+  it("has every capability that the gate requires", () => assertGateIsSatisfied(token));
 
-  it("is told from a revoked token, even if it may not query its own capabilities", async () => {
+  it("is not reported as rejected, nor is a valid token without any policy, while a revoked or unknown token is", async () => {
     const bare = bao("token", "create", "-no-default-policy", "-policy=none", "-field=token").trim();
     const isRejected = async (one: string): Promise<boolean> =>
       (await tokenView(server.bao, one, 10_000)).isRejected;
@@ -87,7 +87,7 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
     assert.deepEqual([await isRejected(bare), await isRejected("s.ofAnotherServer000000001")], [true, true]);
   });
 
-  it("takes the inventory that a root token takes, with the leases of each namespace", async () => {
+  it("takes the same inventory as a root token, including the leases of each namespace", async () => {
     const taken = await assertInventoryIsWhole(token);
     assert.deepEqual(taken.counts.leases, {
       "auth/token/": 1,
@@ -97,7 +97,7 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
   });
 
   // This test comes last, because its token adds a lease.
-  it("also works with the policy default, which the instructions of earlier releases gave it", async () => {
+  it("also works with the additional policy default, which the instructions of earlier releases gave it", async () => {
     const older = bao(...OLDER_COMMAND.split(" ")).trim();
     const { body } = await server.bao.request("GET", "/v1/auth/token/lookup-self", { token: older });
     assert.deepEqual(at(body, "data", "policies"), ["default", "raft-migration"]);

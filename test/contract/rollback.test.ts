@@ -20,7 +20,7 @@ import { runTrial } from "../support/trialScript";
 import { conceal } from "../../components/openbao/keys/concealed";
 
 const NAMESPACES = ["", "a/", "a/b/"];
-/** Odd, and fit for file storage. */
+/** Unusual names that file storage can still hold. */
 const NAMES = ["one", "notes.temp", "_x/y", 'with "quotes" and \\', "ümlaut", "n".repeat(249)];
 
 async function fill(root: BaoSession): Promise<void> {
@@ -46,7 +46,7 @@ async function assertFilled(root: BaoSession): Promise<void> {
   }
 }
 
-describe("the way back to file storage with the real OpenBao (hazard F67)", () => {
+describe("the rollback to file storage, with the real OpenBao (hazard F67)", () => {
   let folder: string;
   let raft: RealBao;
   let keys: Keys;
@@ -56,7 +56,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     await unseal(server.bao, keys.key);
     await server.active();
   };
-  /** The Job's script, on a copy of the volume with an old file storage beside Raft. */
+  /** Runs the Job's script on a copy of the Raft volume, beside an old file storage. */
   const carryBack = () => {
     const script = new JobScript(
       "rollbackAside.sh",
@@ -80,7 +80,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("is tried on a snapshot while Raft serves, and brings back what was written after that, too", async () => {
+  it("passes its trial on a snapshot while Raft serves, and also keeps what was written after the trial", async () => {
     assert.deepEqual(unfitKeys((await storedEntries(raft.bao, keys.token, 30_000)).keys), []);
     const { quiet } = await mountsOfCopy(raft.bao, keys.token);
     const ctx = new StepFixture("rollback-trial").with({ podTimeoutSeconds: 60, copyTimeoutSeconds: 60 });
@@ -121,7 +121,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     }
   });
 
-  it("asks for another trial where a mount was made since, and moves nothing", async () => {
+  it("requires a new trial and moves nothing if a mount was added after the trial", async () => {
     await open(raft, PLAIN);
     await session(raft).call("POST", "sys/mounts/newer", { type: "kv" });
     await raft.stop();
@@ -136,7 +136,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     [["x", "_x/y"], 0],
     [["x", "_x/y"], 600],
   ] as const) {
-    it(`finds beforehand, and again in the Job, that file storage cannot hold ${names.join(" beside ").slice(0, 30)} (${following} entries follow)`, async () => {
+    it(`detects, both beforehand and in the Job, that file storage cannot hold the key ${names.join(" beside ").slice(0, 30)} (${following} entries follow)`, async () => {
       await raft.stop();
       await open(raft, PLAIN);
       for (let n = 0; n < following; n++) await session(raft).call("POST", `newer/z${n}`, { word: "plum" });
@@ -151,7 +151,7 @@ describe("the way back to file storage with the real OpenBao (hazard F67)", () =
     });
   }
 
-  it("takes the old file storage where a server has started on Raft, and was never unsealed", async () => {
+  it("returns to the old file storage if a server has started on Raft but was never unsealed", async () => {
     const script = new JobScript(
       "rollbackAside.sh",
       { aside: "t", role: "first", source: "unknown" },

@@ -1,4 +1,5 @@
-// The proof that every storage entry opens under its name on Raft, with the real OpenBao and the real trial.sh.
+// Tests the proof that every storage entry decrypts under its name on Raft, with the real OpenBao and the
+// real trial.sh.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync } from "node:fs";
@@ -45,7 +46,7 @@ async function restart(server: RealBao, { key }: Keys, config: string): Promise<
   await server.active();
 }
 
-describe("opening the entries of a migrated copy (F119)", () => {
+describe("the proof that the entries of a migrated copy can be decrypted (F119)", () => {
   const postgres = new FakePostgres();
   let server: RealBao;
   let keys: Keys;
@@ -85,7 +86,7 @@ describe("opening the entries of a migrated copy (F119)", () => {
   });
   after(() => server.stop().then(() => postgres.stop()));
 
-  /** Returns the names of the entries that do not open, with "(issuer)" after an issuer. */
+  /** Returns the names of the entries that cannot be decrypted, with "(issuer)" after an issuer. */
   async function unopened(copy: OpenBao, options: Partial<OpenOptions> = {}): Promise<string[]> {
     const found = await openEntries(copy, documentedToken, { isLeftOut: cleanFolders(mounts), ...options });
     assert.ok(found.opened > 0);
@@ -112,7 +113,7 @@ describe("opening the entries of a migrated copy (F119)", () => {
   ];
   const IN_PLUGINS = ["plugin/a/b", "team/plugin/a/b"];
 
-  it("finds exactly the renamed entries, also of mounts that it must not load, and receives no plaintext", async () => {
+  it("finds exactly the entries that the migration renames, even in mounts that it must not load, and receives no plaintext", async () => {
     // The database would show it if a server loaded one of these mounts together with its entries.
     const unloaded = mounts.filter(({ path }) => /(plugin|db)\/$/.test(path)).map(({ storage }) => storage);
     const found: Record<number, string[]> = {};
@@ -146,7 +147,7 @@ describe("opening the entries of a migrated copy (F119)", () => {
     );
   });
 
-  it("finds the same entries on the control, which stays on file storage", async () => {
+  it("finds the same entries on the control copy, which stays on file storage", async () => {
     let found: string[] = [];
     await tried(
       { env: { ONLY_CONTROL: "yes" } },
@@ -168,7 +169,7 @@ describe("opening the entries of a migrated copy (F119)", () => {
     assert.deepEqual([code, starts], [26, [1, 2]]);
   });
 
-  it("proves nothing on a server without the raw endpoint, or with a token that may only read", async () => {
+  it("fails on a server without the raw endpoint, or with a token that may only read", async () => {
     await restart(server, keys, FILE_STORAGE);
     await assert.rejects(unopened(server.bao), { status: 404 });
     await restart(server, keys, WITH_RAW);
@@ -202,8 +203,8 @@ describe("opening the entries of a migrated copy (F119)", () => {
   });
 });
 
-describe("the entries that the proof leaves out", () => {
-  it("all open, although each of their APIs was sent names with extra slashes", async () => {
+describe("the entries that the decryption proof skips", () => {
+  it("can all be decrypted, even after their APIs were sent names with extra slashes", async () => {
     const { server, keys, api } = await started("clean-names");
     const postgres = new FakePostgres();
     try {

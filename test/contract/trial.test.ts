@@ -12,11 +12,11 @@ import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from 
 import { runTrial } from "../support/trialScript";
 
 const NAMESPACES = ["", "a/", "a/b/", "c@x/"];
-/** Some end as the temporary files of the file storage do. */
+/** Some names end in .temp, as the temporary files of the file storage do. */
 const NAMES = ["one", "notes.temp", "build.temp/key"];
 const SECRETS = NAMESPACES.flatMap((namespace) => NAMES.map(() => namespace));
 
-/** In each namespace a mount, an auth method and secrets. */
+/** Creates a mount, an auth method and secrets in each namespace. */
 async function fill(bao: OpenBao, token: string): Promise<void> {
   const put = async (namespace: string, path: string, body: object) => {
     const { status } = await bao.request("POST", `/v1/${path}`, { token, namespace, body });
@@ -55,7 +55,7 @@ describe("the trial with the real OpenBao", () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("carries a copy to Raft that has all mounts and secrets of each namespace when it is opened again", async () => {
+  it("produces a Raft store that still has the secrets of every namespace after restarts, as does the real copy after it", async () => {
     const found: unknown[] = [];
     let repaired = 0;
     const options = { folder, bao: baoBinary(), port: 18_200, quiet, ...keys };
@@ -81,7 +81,7 @@ describe("the trial with the real OpenBao", () => {
     }
   });
 
-  it("refuses a store that does not open, in the server's own words", async () => {
+  it("fails with the server's own error message if the store's mount table is damaged", async () => {
     const damaged = join(folder, "damaged");
     cpSync(join(folder, "data"), join(damaged, "data"), { recursive: true });
     writeFileSync(join(damaged, "data/core/_mounts"), '{"Value":"AAAAAQJub3QgYSB0YWJsZQ=="}\n');

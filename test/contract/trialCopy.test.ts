@@ -46,14 +46,14 @@ describe("the trial's copy, with the real OpenBao", () => {
     return reply.body as { auth: { client_token: string } };
   }
 
-  /** Stops the source, and tries the move on it. */
+  /** Stops the source, and runs the trial migration on its volume. */
   async function tried(more: Partial<TrialOptions>, at: (start: number, copy: OpenBao) => Promise<void>) {
     await source.stop();
     const end = await runTrial({ folder, bao: baoBinary(), port: 18_220, quiet: [], ...keys, ...more }, at);
     assert.equal(end.code, 0, end.lines.join("\n"));
   }
 
-  it("rotates no static role and revokes no lease at a database, as a server on the whole store does", async () => {
+  it("rotates no static role and revokes no lease in a database, although a server on the full store does both", async () => {
     const postgres = new FakePostgres();
     await call("POST", "sys/mounts/db", { type: "database" });
     await call("POST", "db/config/shop", {
@@ -71,7 +71,7 @@ describe("the trial's copy, with the real OpenBao", () => {
     [postgres.connections, postgres.statements.length] = [0, 0];
 
     await tried({ quiet }, async (start) => {
-      // Both are due by then, and the engine looks every five seconds.
+      // Both are due by then, and the engine checks every five seconds.
       const end = performance.now() + (start === 2 ? 11_000 : 0);
       await until("the time in which it would act", 30, () =>
         Promise.resolve(performance.now() >= end ? { value: true } : { seen: "not over" }),
@@ -89,7 +89,7 @@ describe("the trial's copy, with the real OpenBao", () => {
   });
 
   for (const fault of ["refuses", "never answers"])
-    it(`does not differ from the server where its OIDC issuer ${fault}`, async () => {
+    it(`shows no difference from the live server if the OIDC issuer of an auth method ${fault}`, async () => {
       let isUp = true;
       const issuer = createServer((_request, response) => {
         response.setHeader("content-type", "application/json");
@@ -115,7 +115,7 @@ describe("the trial's copy, with the real OpenBao", () => {
       assert.equal(notCompared.entries.length, fault === "refuses" ? 0 : 1);
     });
 
-  it("takes the token of a login though no server tells where its entity lies", async () => {
+  it("accepts a token from a userpass login, although the trial was given no list of mounts to load", async () => {
     const policy = 'path "*" { capabilities = ["read", "list", "update", "sudo"] }';
     await call("PUT", "sys/policies/acl/admin", { policy });
     await call("POST", "sys/auth/userpass", { type: "userpass" });
@@ -126,7 +126,7 @@ describe("the trial's copy, with the real OpenBao", () => {
     );
   });
 
-  it("is served as file storage for a comparison, and the real one is not written to", async () => {
+  it("is also served from file storage as the control, and a write to it does not reach the real store", async () => {
     await call("POST", "sys/mounts/kv", { type: "kv" });
     const { quiet } = await mountsOfCopy(source.bao, keys.token);
     await tried({ quiet }, async (start, copy) => {
@@ -141,7 +141,7 @@ describe("the trial's copy, with the real OpenBao", () => {
     assert.equal((await source.bao.request("GET", "/v1/kv/new", { token: keys.token })).status, 404);
   });
 
-  it("has the chart's words replaced in its config, and no variable moves its storage or address", async () => {
+  it("replaces the chart's placeholders in its config, and ignores variables that would change Raft's path or node id", async () => {
     await call("POST", "sys/mounts/transit", { type: "transit" });
     await call("POST", "transit/keys/openbao-0", {});
     const stanza = (address: string, key: string) =>
@@ -164,7 +164,7 @@ describe("the trial's copy, with the real OpenBao", () => {
     assert.ok(!existsSync(join(sealed.data, "vault.db")));
   });
 
-  it("is foreseen to stop at a namespace that is locked", async () => {
+  it("is refused in advance if a namespace is locked", async () => {
     await call("POST", "sys/namespaces/a", {});
     await call("POST", "a/sys/namespaces/b@c", {});
     assert.deepEqual(await closedNamespaces(source.bao, keys.token), []);
