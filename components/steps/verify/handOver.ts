@@ -1,5 +1,6 @@
 // The core of the failover test: another server takes over, and is asked whether its mounts work. A standby cannot be asked,
 // because it forwards the request to the leader.
+import { setTimeout as delay } from "node:timers/promises";
 import { throwIfStopped } from "../../access/underLease";
 import { kubectl } from "../../config/commands";
 import { Refused, type Facts, type StepContext } from "../../run/step";
@@ -16,6 +17,11 @@ import { askLeaderMounts, judgeMounts, requireWorkingLeader, type MountAnswers }
  * lag behind or have just stepped down themselves.
  */
 const ATTEMPTS = 3;
+/**
+ * A server that has stepped down does not become active for this long, even if Raft elects it (manualStepDownSleepPeriod),
+ * and does not report that. To pass the leadership back sooner would leave all clients without an active node.
+ */
+const REST_MS = 11_000;
 
 /**
  * @param asked the result of `requireWorkingLeader`
@@ -53,7 +59,7 @@ async function judgeNewLeader(
   const { broken, warnings } = await judgeMounts(ctx, after, before);
   for (const warning of warnings) ctx.log(warning);
   if (broken.length === 0) return;
-  ctx.log(`mounts fail on the new leader ${after.pod}, so it is asked to step down again`);
+  ctx.log(`mounts fail on the new leader ${after.pod}, so it will be asked to step down, too`);
   const last = await handBack(ctx, pods, after, broken);
   const facts = { broken, byFailover: true };
   throw await brokenMountsRefusal(
@@ -77,6 +83,7 @@ async function handBack(
   let last = failing;
   try {
     for (let attempt = 1; attempt <= ATTEMPTS && !servesAll(last, broken); attempt++) {
+      await delay(REST_MS);
       await untilCaughtUp(ctx, pods);
       await stepDown(ctx, pods, last.pod);
       last = await askLeaderMounts(ctx, pods);

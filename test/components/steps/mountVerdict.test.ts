@@ -27,7 +27,8 @@ class Cluster {
   accepted: readonly string[] = [];
   /** The winners of the next elections. Afterwards openbao-0 and openbao-1 take turns. */
   winners: string[] = [];
-  stepDowns = 0;
+  /** The time of each step-down. */
+  readonly stepDowns: number[] = [];
   private readonly model = new ModelOpenBao({
     ...modelContent(),
     more: { "LIST sys/namespaces": { keys: ["team/"] } },
@@ -53,7 +54,7 @@ class Cluster {
     const context = this.fixture.with({ replicas: 3, accepted: this.accepted });
     const bao = intercepted({ bao: served(context, this.model) }, ({ pod, path, call }) => {
       if (path === "/v1/sys/step-down") {
-        this.stepDowns++;
+        this.stepDowns.push(performance.now());
         this.leader = this.winners.shift() ?? (pod === "openbao-0" ? "openbao-1" : "openbao-0");
         return { status: 204, body: {} };
       }
@@ -113,6 +114,13 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
         ["openbao-0", false, true],
       );
     });
+
+  it("hands the leadership back only when the former leader can become active again", async () => {
+    const cluster = await broken();
+    await cluster.refusal(failoverDrill);
+    const [first = 0, second = 0] = cluster.stepDowns;
+    assert.ok(second - first >= 11_000, `${second - first} ms`);
+  });
 
   it("says that clients fail now, and how to end that, if the leadership does not return", async () => {
     const cluster = Object.assign(await broken(), { winners: [...FOLLOWERS, ...FOLLOWERS] });
@@ -194,6 +202,6 @@ describe("the failover test with a follower that cannot become active (F70)", ()
       const { message, remedy } = await cluster.refusal(failoverDrill);
       assert.match(message, new RegExp(`^openbao-1 cannot become active.* ${winner} is the active node now`));
       assert.match(remedy, /exec openbao-1 -- sh -c .* \/openbao\/trail/);
-      assert.equal(cluster.stepDowns, 1);
+      assert.equal(cluster.stepDowns.length, 1);
     });
 });
