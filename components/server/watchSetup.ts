@@ -76,6 +76,10 @@ export async function refuseFailedTakeover(
   throw new Refused(
     `${found.cause}. That showed when the leader stepped down. ${leader} is the active node now`,
     "F70",
-    [...found.evidence, ...found.remedy],
+    [
+      ...found.evidence,
+      ...found.remedy,
+      "The next run restarts servers. So before you continue, make sure that the cure also holds in a new pod, and for the servers that have not led yet.",
+    ],
   );
 }
