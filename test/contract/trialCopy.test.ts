@@ -153,8 +153,10 @@ describe("the trial's copy, with the real OpenBao", () => {
     await sealed.active();
     await sealed.stop();
     const env = {
-      ...{ TRANSIT_ADDR: source.address, HOSTNAME: "openbao-0" },
-      ...{ BAO_RAFT_PATH: sealed.data, VAULT_RAFT_NODE_ID: "other" },
+      TRANSIT_ADDR: source.address,
+      HOSTNAME: "openbao-0",
+      BAO_RAFT_PATH: sealed.data,
+      VAULT_RAFT_NODE_ID: "other",
     };
     const token = (init.body as { root_token: string }).root_token;
     const options = { folder: sealed.folder, bao: baoBinary(), port: 18_220, quiet: [], key: "", token };

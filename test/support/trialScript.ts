@@ -75,8 +75,11 @@ export async function runTrial(
     rawStorage: true,
   });
   const onFiles = trialConfig(SOURCE + seal, {
-    ...{ ...server, path: "/scratch/file", onFile: true },
-    ...{ maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES, rawStorage: back === undefined },
+    ...server,
+    path: "/scratch/file",
+    onFile: true,
+    maxEntryBytes: DEFAULT_MAX_ENTRY_BYTES,
+    rawStorage: back === undefined,
   });
   const script = back === undefined ? "trial.sh" : "trialBack.sh";
   const files = {

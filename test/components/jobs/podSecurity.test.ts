@@ -129,7 +129,9 @@ describe("Jobs and probe pods", () => {
 
   it("select the volume's node by its name, because its hostname label may differ (I41)", () => {
     const job = buildJob(statefulSet(1) as unknown as V1StatefulSet, {
-      ...{ name: "j", script: "keyProof.sh", timeoutSeconds: 1 },
+      name: "j",
+      script: "keyProof.sh",
+      timeoutSeconds: 1,
       node: "ip-10-0-0-1.ec2.internal",
     });
     const affinity = job.spec!.template.spec!.affinity!.nodeAffinity!;

@@ -91,7 +91,10 @@ describe("the trial's pod, which is built from the server's pod (I11)", () => {
   it("has none of the server's hooks, probes, ports, arguments, or CPU and memory settings", () => {
     const exec = { exec: { command: ["unseal"] } };
     const server = {
-      ...{ args: ["serve"], lifecycle: { postStart: exec }, livenessProbe: exec, readinessProbe: exec },
+      args: ["serve"],
+      lifecycle: { postStart: exec },
+      livenessProbe: exec,
+      readinessProbe: exec,
       ports: [{ containerPort: 8200, hostPort: 8200 }],
       resources: { requests: { cpu: "2" }, limits: { memory: "1Gi", "example.com/tpm": "1" } },
     };

@@ -110,7 +110,10 @@ describe("a snapshot download that stops in the middle (F14)", () => {
       const stream = new PodSocket();
       const sent: Buffer[] = [];
       stream.attach({
-        ...{ close() {}, pause() {}, resume() {}, on() {} },
+        close() {},
+        pause() {},
+        resume() {},
+        on() {},
         send: (data, done) => {
           sent.push(data);
           done();

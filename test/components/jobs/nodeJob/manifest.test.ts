@@ -13,7 +13,9 @@ import { statefulSet } from "../../../support/fixtures/workloadObjects";
 describe("the pod of a Job", () => {
   const set = statefulSet(1) as unknown as V1StatefulSet;
   const job = buildJob(set, {
-    ...{ name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 1 },
+    name: "openbao-raft-carry",
+    script: "carry.sh",
+    timeoutSeconds: 1,
     files: { "forth.hcl": 'path = "/scratch/raft"\n' },
   });
   const { metadata, spec } = job.spec!.template;

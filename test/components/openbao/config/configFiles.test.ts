@@ -15,7 +15,9 @@ const LATER = 'audit "file" "b/" {}\n';
 function started(extraArgs: string, volume: object, mount: object = {}): object {
   const chart = "docker-entrypoint.sh bao server -config=/tmp/storageconfig.hcl";
   const server = {
-    ...{ name: "openbao", command: ["/bin/sh", "-ec"], args: [`cp a b;\n${chart} ${extraArgs} \n`] },
+    name: "openbao",
+    command: ["/bin/sh", "-ec"],
+    args: [`cp a b;\n${chart} ${extraArgs} \n`],
     volumeMounts: [{ name: "more", mountPath: "/more", ...mount }],
   };
   const spec = { containers: [{ name: "proxy" }, server], volumes: [{ name: "more", ...volume }] };

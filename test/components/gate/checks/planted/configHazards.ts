@@ -17,8 +17,10 @@ export const started = (fixture: GateFixture, more: string, container: object = 
     template({
       containers: [
         {
-          ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
-          ...{ command: ["/bin/sh", "-ec"], args: [`cp a b;\n${CHART} ${more}\n`] },
+          name: "openbao",
+          image: "quay.io/openbao/openbao:2.4.0",
+          command: ["/bin/sh", "-ec"],
+          args: [`cp a b;\n${CHART} ${more}\n`],
           volumeMounts: [{ name: "userconfig-more", mountPath: "/openbao/userconfig/more" }],
           ...container,
         },

@@ -10,7 +10,8 @@ export function withTls(fixture: GateFixture, certificateNames: string, apiAddre
   const config = `${listener}storage "file" {\n path = "/openbao/data"\n}\n`;
   fixture.patch(RELEASE, server({ standalone: { config } }));
   const openbao = {
-    ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
+    name: "openbao",
+    image: "quay.io/openbao/openbao:2.4.0",
     volumeMounts: [{ name: "tls", mountPath: "/openbao/tls" }],
     ...(apiAddress !== undefined && { env: [{ name: "BAO_API_ADDR", value: apiAddress }] }),
   };
@@ -66,7 +67,8 @@ export const raftStartHazards: readonly PlantedHazard[] = [
         template({
           containers: [
             {
-              ...{ name: "openbao", image: "quay.io/openbao/openbao:2.4.0" },
+              name: "openbao",
+              image: "quay.io/openbao/openbao:2.4.0",
               volumeMounts: [{ name: "plugins", mountPath: "/plugins" }],
             },
           ],
