@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
 import { JobScript, df } from "../../support/jobScript";
 import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore";
+import { filesOf } from "../../support/killedJob";
 import { needs } from "../../support/needs";
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {
@@ -89,11 +90,11 @@ needs("Linux").describe("keyProof.sh", () => {
     assert.equal(slices().join(""), text);
   });
 
-  it("leaves the keyring on the volume unchanged", () => {
+  it("changes no file on the volume", () => {
     put(sealedStore());
-    const before = script.read("core/_keyring");
+    const before = filesOf(script.data);
     slices();
-    assert.equal(script.read("core/_keyring"), before);
+    assert.deepEqual(filesOf(script.data), before);
   });
 
   it("reports empty entries and old .temp files, which would otherwise stop the copy during the outage (hazard F20)", () => {
