@@ -203,7 +203,7 @@ describe("step snapshot, with a snapshot file that the user provides", () => {
     return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 8760, "F28");
   });
 
-  it("refuses if the file does not exist (F28)", () => {
+  it("refuses if the file does not exist (F85)", () => {
     rmSync(file);
     const fixture = new StepFixture("snapshot");
     return refusesFile(fixture, SNAPSHOT_KEY.toString("base64"), 24, "F85");
