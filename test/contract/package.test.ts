@@ -13,6 +13,7 @@ import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { programDigest, digestOfProgram } from "../../components/run/evidence/programDigest";
+import { EXIT } from "../../components/steps/runStep";
 import { installedVersions, type LockedPackages } from "../../package/build/pins";
 import type * as described from "../../package/index";
 import type * as library from "../../package/library";
@@ -128,7 +129,7 @@ describe("the npm package, installed outside its checkout,", () => {
       const { code, text } = outside.run(user, "node", ...launcher, "roll");
       assert.deepEqual(
         [code, /"step":"roll".*OPENBAO_MIGRATION_STEP is not set/.test(text)],
-        [1, true],
+        [EXIT.unexpected, true],
         text,
       );
     }

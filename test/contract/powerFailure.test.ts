@@ -31,6 +31,7 @@ import { tempFolder } from "../support/tempFolder";
 const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m1/_one": entry("changed") };
 const RAFT_WRITES: Entries = { "logical/m1/_on-raft": entry("raft") };
 const NAMESPACE_TABLE = "namespaces/n1/core/mounts/_m2";
+const EXIT_TABLES_CHANGED = { carry: 27, carryBack: 26 };
 
 /**
  * The trials start no server here. This replacement for serve.sh splits or joins the mount tables instead.
@@ -221,7 +222,7 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
     volume.put("namespaces/n1/core/_mounts", entry("joined"));
     onEach(failuresDuring(TRIAL), {
       "the carry": () => {
-        if (volume.job(CARRY_WITH_TABLES).code === 27) volume.complete(TRIAL);
+        if (volume.job(CARRY_WITH_TABLES).code === EXIT_TABLES_CHANGED.carry) volume.complete(TRIAL);
         assertCarried(first, CARRY_WITH_TABLES);
         assert.ok(volume.read("vault.db").includes(`${NAMESPACE_TABLE}:${entry("table")}`));
       },
@@ -250,7 +251,7 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
     onEach(failuresDuring(TRIAL_BACK), {
       "a rollback that discards the writes": () => assertRollback(DISCARD_WRITES, first),
       "a rollback that keeps the writes": () => {
-        if (volume.job(KEEP_WRITES).code === 26) volume.complete(TRIAL_BACK);
+        if (volume.job(KEEP_WRITES).code === EXIT_TABLES_CHANGED.carryBack) volume.complete(TRIAL_BACK);
         assertRollback(KEEP_WRITES, { ...first, ...RAFT_WRITES });
         assert.equal(volume.read("core/_mounts"), entry("table"));
       },

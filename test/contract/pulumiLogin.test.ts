@@ -38,8 +38,12 @@ describe("the real Pulumi without a login, in an editor's terminal", () => {
     // Nothing is inherited. The mock is the default backend, and also the proxy for any other host, which it refuses.
     process.env = {
       ...pulumiEnv(),
-      ...{ PULUMI_API: mock, HTTP_PROXY: mock, HTTPS_PROXY: mock },
-      ...{ HOME: home, PULUMI_HOME: home, PULUMI_TEST_AGENT_PULUMI_DIR: tempFolder("account") },
+      PULUMI_API: mock,
+      HTTP_PROXY: mock,
+      HTTPS_PROXY: mock,
+      HOME: home,
+      PULUMI_HOME: home,
+      PULUMI_TEST_AGENT_PULUMI_DIR: tempFolder("account"),
       ...Object.fromEntries(SIGN_UP_VARIABLES.map((name) => [name, "1"])),
     };
     process.chdir(tempFolder("project"));

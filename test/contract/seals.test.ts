@@ -12,6 +12,10 @@ import { baoBinary, FILE_STORAGE, RealBao } from "../support/realBao";
 import { runTrial } from "../support/trialScript";
 import { reveal } from "../../components/openbao/keys/concealed";
 
+// These exit codes are defined in jobs/serve.sh.
+const EXIT_SEAL_UNREACHABLE = 27;
+const EXIT_SERVER_FAILED = 28;
+
 interface Init {
   readonly keys_base64: string[];
   readonly root_token: string;
@@ -66,7 +70,7 @@ describe("unsealing the real OpenBao", () => {
 
     renameSync(file, `${file}.away`);
     const { code, result } = await runTrial({ ...options, folder: away }, at);
-    assert.ok([27, 28].includes(code), `exit code ${code}`);
+    assert.ok([EXIT_SEAL_UNREACHABLE, EXIT_SERVER_FAILED].includes(code), `exit code ${code}`);
     assert.match(String(result["said"]), /seal/i);
   });
 });

@@ -5,6 +5,8 @@ import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { JobScript, type ScriptRun } from "../support/jobScript";
 
+const EXIT_CONFIG_REFUSED = 25;
+
 const raft = (more = ""): string => `storage "raft" {\n  path = "/none"\n  ${more}\n}\n`;
 const TLS = 'listener "tcp" {\n  tls_cert_file = "/none/tls.crt"\n  tls_key_file = "/none/tls.key"\n}\n';
 
@@ -38,7 +40,7 @@ describe("the trial of a server config with the real OpenBao", function () {
     it(`refuses a faulty config with a message that matches ${reason.source} (F114)`, () => {
       const { code, result } = judge(config);
       assert.match(String(result["said"]), reason);
-      assert.equal(code, 25);
+      assert.equal(code, EXIT_CONFIG_REFUSED);
     });
 
   for (const config of [
@@ -49,7 +51,7 @@ describe("the trial of a server config with the real OpenBao", function () {
   ])
     it(`refuses the faulty line ${config.trim()} without printing its value`, () => {
       const { code, output } = judge(config, "");
-      assert.equal(code, 25);
+      assert.equal(code, EXIT_CONFIG_REFUSED);
       assert.doesNotMatch(output, /hunter2/);
     });
 });

@@ -15,6 +15,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { buildSync } from "esbuild";
 import { stringify } from "yaml";
+import { STAGE_EXIT } from "../../components/cli/stage/stageRun";
 import { formatEvents } from "../../components/run/stepEvents";
 import { PROJECT } from "../../components/config/configSchema";
 import type { Evidence } from "../../components/run/evidence/evidence";
@@ -251,7 +252,7 @@ describe("running a stage with the real Pulumi (hazard F64):", () => {
     stacks.write("act.sh", `echo '${event}' >&2; echo '${result}'; exit 10\n`);
     const run = await stacks.quietStage("prod", "network", "--yes");
     stacks.write("act.sh", "echo acted\n");
-    assert.equal(run.code, 1, run.text);
+    assert.equal(run.code, STAGE_EXIT.failed, run.text);
     assert.match(run.text, /Rollback .*\n +!! +act .* FAILED\n\nno room\n/);
     assert.doesNotMatch(run.text, /urn:pulumi|error:/);
     const [, log = ""] = /Pulumi's log: (\S+)/.exec(run.text) ?? [];
@@ -266,7 +267,7 @@ describe("running a stage with the real Pulumi (hazard F64):", () => {
     const waivers = [{ check: "rehearsal-evidence", reason: "a contract test", expires }];
     stacks.configure({ stage: "network", waivers });
     const run = await stacks.stageInTerminal(["yes", "no"], "prod", "verify");
-    assert.equal(run.code, 10, run.text);
+    assert.equal(run.code, STAGE_EXIT.refused, run.text);
     assert.match(
       run.text,
       /Run stages network to verify on [^]*Stage backup \(2 of 5\)[^]*Stop the server of [^]*Stage cutover was not started/,
@@ -278,7 +279,11 @@ describe("running a stage with the real Pulumi (hazard F64):", () => {
 
   it("npm run stage does nothing if nobody confirms, and runs the plan with --yes, even after a killed update", async () => {
     const asked = await stacks.stage("prod", "network");
-    assert.deepEqual([asked.code, /nobody answered/.test(asked.text)], [10, true], asked.text);
+    assert.deepEqual(
+      [asked.code, /nobody answered/.test(asked.text)],
+      [STAGE_EXIT.refused, true],
+      asked.text,
+    );
     // A killed update leaves a pending operation in the state.
     await stacks.killedUpdate();
     const run = await stacks.stage("prod", "network", "--yes");

@@ -93,7 +93,11 @@ interface Release extends KubeObject {
       replicasVariable: "openbao_replicas",
     };
     ({ values: raft } = await land({
-      ...{ ...git, checkout, release: "openbao", namespace: "openbao", replicas: 3 },
+      ...git,
+      checkout,
+      release: "openbao",
+      namespace: "openbao",
+      replicas: 3,
       networkPolicy: { file: RAFT_POLICY_FILE, objects: [POLICY] },
     }));
     execFileSync("git", ["-C", checkout, "push", "--quiet", "origin", git.branch]);

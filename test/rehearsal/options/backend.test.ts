@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
 import { backendEnv, backendProblem, stackNames } from "../../../rehearsal/options/backend";
 import { parseOptions } from "../../../rehearsal/options/parseOptions";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
@@ -134,9 +135,9 @@ echo '${list}'
     assert.deepEqual([preview.code, preview.output], [0, "run stage -- dev backup --yes\ngate\n"]);
     assert.deepEqual([up?.code, up?.output], [3, "Updating (dev):\nacted\n"]);
     assert.ok(preview.seconds >= 0.2 && up!.seconds < preview.seconds);
-    says("echo gate; exit 10");
+    says(`echo gate; exit ${STAGE_EXIT.refused}`);
     const [refused, ...none] = await stack.stage();
-    assert.deepEqual([refused.code, none], [10, []]);
+    assert.deepEqual([refused.code, none], [STAGE_EXIT.refused, []]);
   });
 
   it("requires the user's passphrase or passphrase file in the environment, if --backend is given", () => {

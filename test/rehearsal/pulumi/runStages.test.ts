@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
 import { runStages, runStageWithRetries } from "../../../rehearsal/pulumi/runStages";
 import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { evidence } from "../../support/fixtures/evidenceBuilder";
@@ -37,9 +38,9 @@ describe("a rehearsal's stage that the gate has stopped", () => {
   async function tries(findings: string, warnings = "") {
     let count = 0;
     const output = `Fix these first:\n${findings}\n\nWarnings, which stop nothing:\n${warnings}\n\n`;
-    const stage = async () => (count++, [{ code: 10, seconds: 1, output }] as const);
+    const stage = async () => (count++, [{ code: STAGE_EXIT.refused, seconds: 1, output }] as const);
     const [run] = await runStageWithRetries({ stage }, 0, () => undefined);
-    assert.equal(run.code, 10);
+    assert.equal(run.code, STAGE_EXIT.refused);
     return count;
   }
 

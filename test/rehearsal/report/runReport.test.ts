@@ -76,8 +76,13 @@ describe("the rehearsal's report", () => {
   it("passes despite failed requests outside the cutover, and shows their number beside the verdict", async () => {
     const stages = Object.entries({ backup: 0, cutover: 40, verify: 2, harden: NaN }).map(
       ([name, failedRequests]) => ({
-        ...{ name, failedRequests, startedAt: REPORT.startedAt, endedAt: REPORT.endedAt },
-        ...{ previewSeconds: 1, upSeconds: 1, summary: "" },
+        name,
+        failedRequests,
+        startedAt: REPORT.startedAt,
+        endedAt: REPORT.endedAt,
+        previewSeconds: 1,
+        upSeconds: 1,
+        summary: "",
       }),
     );
     const failedRead = JSON.stringify({ o: "R", n: 1, t: 1, s: 1, e: 2, ok: false, c: 500 });

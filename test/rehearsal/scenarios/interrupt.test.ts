@@ -3,6 +3,7 @@ import { spawn } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { INTERRUPTED } from "../../../components/cli/terminal";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { whatIsLeft } from "../../../rehearsal/scenarios/interrupt";
 import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
@@ -60,7 +61,7 @@ describe("a rehearsal that is interrupted in a stage", () => {
     it(`lets pulumi finish its step on ${signal}, stops the stand-ins, and says how to remove the cluster`, async () => {
       const script = `trap 'echo asked > asked; exit 0' INT; exec 3<>pipe; echo $$ > pids; read never <&3`;
       const { code, output, alive } = await interrupted(signal, script);
-      assert.equal(code, 130);
+      assert.equal(code, INTERRUPTED);
       assert.equal(wordsOf("asked"), "asked\n");
       assert.equal(alive, 0, "no move goes on alone: the next run would remove its namespaces");
       assert.ok(existsSync(join(dir, "stopped")));
@@ -76,14 +77,14 @@ describe("a rehearsal that is interrupted in a stage", () => {
     "kills pulumi and its step's process if pulumi does not end within the grace period",
     async () => {
       const { code, alive } = await interrupted("SIGINT", deaf, { graceMs: 200 });
-      assert.deepEqual([code, alive], [130, 0]);
+      assert.deepEqual([code, alive], [INTERRUPTED, 0]);
       assert.ok(existsSync(join(dir, "stopped")));
     },
   );
 
   needs("Linux", "setsid").it("kills pulumi and its step's process at once on a second signal", async () => {
     const { code, alive } = await interrupted("SIGINT", deaf, { again: true });
-    assert.deepEqual([code, alive], [130, 0]);
+    assert.deepEqual([code, alive], [INTERRUPTED, 0]);
   });
 
   it("tells the user to delete only the namespaces that the rehearsal created, if it ran on the user's own cluster", () =>
