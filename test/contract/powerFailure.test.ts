@@ -3,6 +3,7 @@
 // each of these disks.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
@@ -73,6 +74,8 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
     volume.write(unsynced);
     const { code, output } = volume.job(job, STORING_BAO, { fakes: disk.recordingTools() });
     assert.equal(code, 0, output);
+    // The recording tools need the disk, so the scripts that run after the power failure must not find them.
+    rmSync(join(volume.dir, "bin"), { recursive: true });
     const states = disk.cutPower();
     assert.ok(states.length > 1, "no power failure was recorded");
     return [...distinct(states.slice(0, -1)), states.at(-1)!];
