@@ -8,18 +8,18 @@ import { ExternalFixture } from "../../support/fixtures/externalFixture";
 import { POD, StepFixture } from "../../support/fixtures/stepContext";
 
 async function labelAfter(step: Step, fixture: StepFixture): Promise<string | undefined> {
-  // The label comes first, so it does not matter whether the fixture lets the step finish.
+  // The step sets the label first, so it does not matter whether the fixture lets the step finish.
   await step.act(fixture.context).catch(() => undefined);
   return labelsAt(fixture.kube.peek(POD), "metadata", "labels")["openbao-active"];
 }
 
-describe("the active label ahead of the Helm values for Raft", () => {
+describe("the label openbao-active on the old server's pod", () => {
   for (const step of [networkProbe, fileCopy, pause] as readonly Step[])
-    it(`is set by step ${step.id} if the user applies the values, so that an early merge cuts off no client`, async () => {
+    it(`is set by step ${step.id} if the user applies the Helm values, so that an early merge cuts off no client`, async () => {
       assert.equal(await labelAfter(step, new ExternalFixture(step.id)), "true");
     });
 
-  it("is not set if this program applies the values", async () => {
+  it("is not set by step pause if this program applies the Helm values", async () => {
     assert.equal(await labelAfter(pause, new StepFixture("pause")), undefined);
   });
 });

@@ -17,7 +17,7 @@ import { simulateTime } from "../../support/simulatedTime";
 const WORDS = "Error initializing storage of type raft: mkdir /openbao/data/raft: permission denied";
 const ENDED = { terminated: { exitCode: 1, reason: "Error" } };
 
-/** openbao-0 crashes, and its log is this. */
+/** Returns a cluster in which openbao-0 crashes with the given log. */
 function crashing(log: string, status: object = { state: {}, lastState: ENDED }): StepFixture {
   const fixture = new StepFixture("roll");
   fixture.servers["openbao-0"]!.up = false;
@@ -43,20 +43,21 @@ async function toldBy(fixture: StepFixture, wait: (ctx: AnyContext) => Promise<u
 
 const answer = (ctx: AnyContext) => waitForSealStatus(ctx, "openbao-0");
 
-describe("a server that does not come up says why itself", () => {
+describe("the timeout error for a server that does not start", () => {
   simulateTime();
 
   const waits: Record<string, (ctx: AnyContext) => Promise<unknown>> = {
-    "for an answer": answer,
-    "for its hook": (ctx) => waitForUnsealedStatus(ctx, "openbao-0"),
-    "until it is active": (ctx) => waitUntilActive(ctx, "openbao-0"),
-    "until it runs": (ctx) => waitForRunning(ctx, "openbao-0"),
-    "until it has joined": (ctx) => joinPod(ctx, "openbao-0"),
-    "until it takes its key": (ctx) => unsealPod(ctx, "openbao-0", { key: { unsealKey: conceal(STEP_KEY) } }),
-    "for a copy": (ctx) => unsealTestServer(ctx, "openbao-0", () => ctx.keys()),
+    "for the server's answer": answer,
+    "for a hook to unseal the server": (ctx) => waitForUnsealedStatus(ctx, "openbao-0"),
+    "for the server to become active": (ctx) => waitUntilActive(ctx, "openbao-0"),
+    "for the pod to run": (ctx) => waitForRunning(ctx, "openbao-0"),
+    "for the server to join": (ctx) => joinPod(ctx, "openbao-0"),
+    "for the server to accept the unseal key": (ctx) =>
+      unsealPod(ctx, "openbao-0", { key: { unsealKey: conceal(STEP_KEY) } }),
+    "for a test server": (ctx) => unsealTestServer(ctx, "openbao-0", () => ctx.keys()),
   };
   for (const [title, wait] of Object.entries(waits))
-    it(`in a wait ${title}`, async () => {
+    it(`has the exit code and the end of the log, after waiting ${title}`, async () => {
       const message = await toldBy(crashing(`==> OpenBao\n${WORDS}\n`), wait);
       assert.match(
         message,
@@ -65,7 +66,7 @@ describe("a server that does not come up says why itself", () => {
       assert.ok(message.endsWith(WORDS), message);
     });
 
-  it("of a panic by its cause, and not by the trace after it", async () => {
+  it("quotes the cause of a panic, and not the stack trace after it", async () => {
     const log = "panic: runtime error: nil\n\ngoroutine 1 [running]:\nmain.main()\n\t/main.go:1 +0x1\n";
     assert.match(await toldBy(crashing(log), answer), /The end of its log: panic: runtime error: nil$/);
   });
@@ -74,7 +75,7 @@ describe("a server that does not come up says why itself", () => {
     'Error parsing Seal configuration: Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": dial tcp 10.96.0.7:6443: connect: connection refused',
     'Error configuring seal "transit": Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": EOF',
   ])
-    it(`of a seal's key that is out of reach with what to do (F24): ${line.slice(0, 25)}`, async () => {
+    it(`says that the auto-unseal key is unreachable and the data intact (F24), if the log has: ${line.slice(0, 25)}`, async () => {
       const more = "2026-12-22T07:44:58.094Z [INFO]  proxy environment\n".repeat(4);
       const fixture = crashing(`${line}\n${more}`);
       Object.assign(fixture.servers["openbao-0"]!.seal, { type: "transit", recovery_seal: true });
@@ -89,7 +90,7 @@ describe("a server that does not come up says why itself", () => {
       assert.doesNotMatch(joins, /wrong key|Secret/);
     });
 
-  it("of a join by what the first server answered, and not by followers that do not exist yet (F49)", async () => {
+  it("quotes the error of joining openbao-0, and not errors about followers that do not exist yet (F49)", async () => {
     const asked = (n: number, why: string) =>
       `failed to get raft challenge: leader_addr=http://openbao-${n}.x:8200 error=${why}`;
     const log = `${asked(0, "proxyconnect")}\n${asked(2, "no such host")}\n`;
@@ -101,12 +102,12 @@ describe("a server that does not come up says why itself", () => {
     );
   });
 
-  it("from the log before, where it runs again", async () => {
+  it("quotes the previous container's log if the container is running again", async () => {
     const again = { state: { running: {} }, lastState: ENDED };
     assert.match(await toldBy(crashing(WORDS, again), answer), /The end of its log: openbao true$/);
   });
 
-  it("without a key, a token, or a line of the config that may hold a credential", async () => {
+  it("hides keys, tokens, and config lines that may contain a credential", async () => {
     const secrets = [STEP_KEY, Buffer.alloc(32, 7).toString("base64"), `s.${"aB3".repeat(8)}`];
     const told = await toldBy(crashing(`${secrets.join(" ")}\n  token = "canary"\nend\n`), answer);
     assert.match(
@@ -115,19 +116,19 @@ describe("a server that does not come up says why itself", () => {
     );
   });
 
-  it("and one that is silent because it waits for its seal's key is told apart (F24)", async () => {
+  it("says that a running server with auto-unseal does not answer until it has reached its key (F24)", async () => {
     const fixture = crashing(WORDS, { state: { running: {} } });
     await fixture.done("key-proof", { opener: "itself" });
     assert.match(await toldBy(fixture, answer), /does not answer until it has reached its auto-unseal key$/);
   });
 
-  it("and one that has not ended is only waited for", async () => {
+  it("quotes no log if the container has never ended", async () => {
     const message = await toldBy(crashing(WORDS, { state: { running: {} } }), answer);
     assert.match(message, /last seen: no answer$/);
   });
 });
 
-describe("a pod that does not come, or does not stay, is explained by Kubernetes' warnings", () => {
+describe("the timeout error for a pod that is missing or does not start", () => {
   simulateTime();
 
   const EVENTS = "/api/v1/namespaces/openbao/events";
@@ -146,7 +147,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     return fixture;
   };
 
-  it("an absent one by the StatefulSet's newest FailedCreate", async () => {
+  it("quotes the StatefulSet's newest FailedCreate event if the pod is missing", async () => {
     const fixture = new StepFixture("roll").noPod();
     warn(fixture, { kind: "StatefulSet", name: "openbao" }, "FailedCreate", "exceeded quota");
     warn(fixture, { kind: "StatefulSet", name: "openbao" }, "FailedCreate", "violates PodSecurity");
@@ -157,7 +158,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     );
   });
 
-  it("one without a node by its own and its claim's, and not by those of an earlier pod of its name", async () => {
+  it("quotes the warnings of an unscheduled pod and its claim, but not those of an earlier pod with the same name", async () => {
     const fixture = withPod({ volumes: [{ persistentVolumeClaim: { claimName: "data-openbao-0" } }] }, {});
     warn(fixture, { ...OWN, uid: "earlier" }, "FailedMount", "stale");
     warn(fixture, { kind: "PersistentVolumeClaim", name: "data-openbao-0" }, "ProvisioningFailed", "no room");
@@ -168,7 +169,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     );
   });
 
-  it("one whose volume is moving by a Multi-Attach error only if that has lasted", async () => {
+  it("quotes a Multi-Attach error only if the error has lasted a while", async () => {
     for (const [seconds, isShown] of [
       [10, false],
       [100, true],
@@ -183,7 +184,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     }
   });
 
-  it("one that runs by its failed hook, and not by what it has got over or by being sealed", async () => {
+  it("quotes a running pod's failed hook, but neither past warnings nor the readiness probe of a sealed server", async () => {
     const fixture = withPod({ nodeName: "node-1" }, { phase: "Running" });
     const container = { ...OWN, fieldPath: "spec.containers{openbao}" };
     warn(fixture, OWN, "FailedScheduling", "unbound");
@@ -196,7 +197,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     );
   });
 
-  it("an init container that fails is named", async () => {
+  it("names an init container that fails", async () => {
     const fixture = withPod(
       { nodeName: "node-1", containers: [{ name: "openbao" }] },
       { phase: "Pending", initContainerStatuses: [{ name: "plugins", lastState: ENDED }] },
@@ -204,7 +205,7 @@ describe("a pod that does not come, or does not stay, is explained by Kubernetes
     assert.match(await toldBy(fixture, answer), /Container plugins ended with exit code 1$/);
   });
 
-  it("a user who may not list events is told of that right", async () => {
+  it("names the missing permission if the user may not list events", async () => {
     const fixture = new StepFixture("roll").noPod();
     fixture.kube.fail("*", EVENTS, 403);
     assert.match(

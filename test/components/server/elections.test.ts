@@ -14,13 +14,13 @@ const LOSS = [
 const REQUESTED = "[WARN]  core: stepping down from active operation to standby\n";
 const sentences = (parts: readonly unknown[]) => parts.filter((part) => typeof part === "string").join(" ");
 
-describe("a leader that keeps changing (F48)", () => {
-  it("is not found in two losses, or in step-downs that were requested", () => {
+describe("the diagnosis of a leader that keeps changing (F48)", () => {
+  it("is not made for only two losses of leadership, or for step-downs that were requested", () => {
     const logs = [LOSS, LOSS + REQUESTED.repeat(5)];
     assert.equal(repeatedElections({ logs, cpuLimit: "250m", multiplier: 1 }), undefined);
   });
 
-  it("gets a remedy only for what can still be changed", () => {
+  it("advises changing the CPU limit and performance_multiplier only if they are tight", () => {
     const logs = [LOSS.repeat(2), LOSS];
     const tight = repeatedElections({ logs, cpuLimit: "250m", multiplier: 1 })!;
     assert.match(tight.cause, /3 times.*CPU limit of 250m.*performance_multiplier 1 .* 0\.5 s/);
@@ -29,7 +29,7 @@ describe("a leader that keeps changing (F48)", () => {
     assert.doesNotMatch(sentences(partsOf(loose.remedy)), /limits\.cpu|performance_multiplier/);
   });
 
-  it("has OpenBao's own multiplier where the config sets none", () => {
+  it("assumes OpenBao's default performance_multiplier of 5 if the server config sets none", () => {
     const configs = [
       'storage "raft" {\npath = "/d"\n}',
       { storage: { raft: { performance_multiplier: 2 } } },
@@ -55,7 +55,7 @@ describe("a leader that keeps changing (F48)", () => {
     );
   }
 
-  it("is named first by a step that timed out, which keeps its exit code", async () => {
+  it("comes first in the error of a step that timed out, and the exit code stays that of a timeout", async () => {
     const error = await failIn(() =>
       until<never>("votes", 0, () => Promise.resolve({ seen: "no server leads" })),
     );

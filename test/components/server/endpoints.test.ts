@@ -38,10 +38,10 @@ describe("the message that OpenBao is available again", () => {
       return { reads, said: said.at(-1) ?? "" };
     }
 
-    it(`comes from step ${step.id} once Service ${service} routes to the pod`, async () =>
+    it(`is printed by step ${step.id} only once Service ${service} routes to the pod`, async () =>
       assert.deepEqual(await run(2), { reads: 2, said: OUTAGE_ENDS }));
 
-    it(`is replaced by a warning in step ${step.id} if Service ${service} never does`, async () =>
+    it(`is replaced by a warning in step ${step.id} if Service ${service} never routes to the pod`, async () =>
       assert.match((await run(Infinity)).said, /^OpenBao is unsealed, but .* waited 1 s for Service /));
   }
 });

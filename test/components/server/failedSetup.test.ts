@@ -24,7 +24,8 @@ describe("the search for a failed post-unseal setup in a log", () => {
   for (const [condition, log] of Object.entries({
     "a later setup is complete": logs.auditFailure() + logs.ELECTED + logs.STARTING + logs.COMPLETE,
     "the first setup is still running": logs.ELECTED + logs.STARTING + logs.MISSING_PLUGIN,
-    "the setup has ended with the leadership": logs.STARTING + logs.failedWith("context canceled"),
+    "the setup was cancelled because the leadership was lost":
+      logs.STARTING + logs.failedWith("context canceled"),
     "only the setup of a standby has failed": logs
       .auditFailure()
       .replace("core: post-unseal setup f", "core: read-only post-unseal setup f"),
@@ -34,7 +35,7 @@ describe("the search for a failed post-unseal setup in a log", () => {
   it("still finds the failure if only the setup of a standby has completed since", () =>
     assert.ok(failedSetupIn(logs.auditFailure() + logs.AS_STANDBY + logs.STARTING + logs.COMPLETE)));
 
-  it("finds any other failure, and does not blame a missing plugin for it", () => {
+  it("reports a failure that has nothing to do with audit devices, and does not blame a missing plugin for it", () => {
     const advice = adviceFor(
       logs.STARTING + logs.MISSING_PLUGIN + logs.failedWith("failed to setup auth table"),
     );
@@ -42,7 +43,7 @@ describe("the search for a failed post-unseal setup in a log", () => {
     assert.match(advice.evidence.join("\n"), /^.*failed to setup auth table"$/);
   });
 
-  it("shows no token, and offers no command for a path that contains one", () => {
+  it("shows no token, and offers no command for a path that contains a token", () => {
     const token = `s.${"aB3".repeat(8)}`;
     const advice = JSON.stringify(adviceFor(logs.auditFailure(`/logs/${token}/audit.log`)));
     assert.ok(!advice.includes(token) && !advice.includes("mkdir"), advice);

@@ -63,7 +63,7 @@ describe("a follower whose postStart hook hangs (F42)", () => {
       assert.deepEqual([targets, raft.members], [["openbao-1/openbao"], ["openbao-0"]]);
     });
 
-  it("stays without a vote if the user may not run a command in it, and the remedy has that command", async () => {
+  it("stays a non-voter if the user may not exec into it, and the remedy has the command that ends the hook", async () => {
     const { raft, message, remedy } = await fail({ mayExec: false });
     assert.match(
       message,
@@ -74,13 +74,13 @@ describe("a follower whose postStart hook hangs (F42)", () => {
     assert.deepEqual([...raft.leader.held!], ["openbao-1"]);
   });
 
-  it("gets no command if its pod shares the node's processes", async () => {
+  it("gets no command to kill the hook, neither run nor advised, if its pod has hostPID", async () => {
     const { targets, remedy } = await fail({ hostPID: true });
     assert.deepEqual(targets, []);
     assert.doesNotMatch(remedy, /kill/);
   });
 
-  it("is replaced by the next run if the user's tool sets the number of pods", async () => {
+  it("is not removed, but joins in the next run, if the user's tool controls the number of pods", async () => {
     const raft = new FollowerFixture();
     await raft.fixture.done("resume");
     raft.podPatch = { ...hanging(), metadata: { creationTimestamp: new Date().toISOString() } };
@@ -90,6 +90,6 @@ describe("a follower whose postStart hook hangs (F42)", () => {
     assert.deepEqual(raft.members, ["openbao-0", "openbao-1 (no vote)"]);
   });
 
-  it("is not assumed while the image is being pulled", async () =>
+  it("is not diagnosed while the image is still being pulled", async () =>
     assert.doesNotMatch((await fail({ reason: "Pulling" })).message, /postStart/));
 });

@@ -39,5 +39,6 @@ describe("a sealed follower that has joined (I3, F70)", () => {
       initContainers: [{ name: "unsealer", restartPolicy: "Always" }],
     },
   }))
-    it(`is first left to its ${what}`, async () => assert.equal(await sendsKey(spec), false));
+    it(`is not sent the key at once if its ${what} may unseal it`, async () =>
+      assert.equal(await sendsKey(spec), false));
 });

@@ -29,7 +29,7 @@ function served(selector: object = ALL, active = "true", fixture = new StepFixtu
   return { fixture, ctx: fixture.context, now, during: () => Promise.resolve(now()) };
 }
 
-/** As a run leaves it that is killed at its work. */
+/** Returns the state that a run leaves if it is killed while the Service selects only the leader. */
 async function killed(fixture?: StepFixture) {
   const one = served(ALL, "true", fixture);
   await new Promise((begun) => void withLeaderOnly({ ...one.ctx }, () => new Promise(() => begun(true))));
@@ -37,8 +37,8 @@ async function killed(fixture?: StepFixture) {
   return one;
 }
 
-describe("the Service of the servers while one is added or restarted", () => {
-  it("leads to the leader alone, and then to all again, also after a failure", async () => {
+describe("the servers' Service, while a server is added or restarted,", () => {
+  it("selects only the leader, and afterwards all servers again, even after a failure", async () => {
     const { ctx, now, during } = served();
     assert.deepEqual([await withLeaderOnly(ctx, during), now()], [LEADER, ALL]);
     await assert.rejects(
@@ -48,7 +48,7 @@ describe("the Service of the servers while one is added or restarted", () => {
     assert.deepEqual(now(), ALL);
   });
 
-  it("does not keep this program as the owner of its selector, at which Helm 4 would refuse", async () => {
+  it("does not keep this program as the field manager of its selector, which would make Helm 4 refuse an upgrade", async () => {
     const { fixture, ctx, during } = served();
     await withLeaderOnly(ctx, () => {
       fixture.kube.patch(SERVICE, { metadata: { managedFields: OWNERS } });
@@ -61,7 +61,7 @@ describe("the Service of the servers while one is added or restarted", () => {
     );
   });
 
-  it("is left alone where no server has the label, or its owner selects the leader", async () => {
+  it("is not changed if no server has the active label, or if it already selects only the leader", async () => {
     for (const [selector, active] of [
       [ALL, "false"],
       [LEADER, "true"],
@@ -72,7 +72,7 @@ describe("the Service of the servers while one is added or restarted", () => {
     }
   });
 
-  it("stops nothing if this user may not change it, and the log says what clients meet", async () => {
+  it("stays as it is if the user may not patch it, and the work continues with a warning", async () => {
     const { ctx, during } = served();
     const said: string[] = [];
     const kube = Object.create(ctx.kube) as typeof ctx.kube;
@@ -81,25 +81,25 @@ describe("the Service of the servers while one is added or restarted", () => {
     assert.match(said.join(), /HTTP 403.*Service openbao-active/);
   });
 
-  it("is put right by the run after one that was killed", async () => {
+  it("gets its selector back from the next run if a run was killed", async () => {
     const { ctx, now, during } = await killed();
     assert.deepEqual([await withLeaderOnly(ctx, during), now()], [LEADER, ALL]);
   });
 
-  it("is put right by a way back, or it would not lead to the server on file storage", async () => {
+  it("gets its selector back from a rollback after a killed run, so that it reaches the server on file storage", async () => {
     const { fixture, now } = await killed(await fixtures["paused"]!(new StepFixture("rollback-begin")));
     await fixture.run(rollbackBegin);
     assert.deepEqual(now(), ALL);
   });
 
-  it("is not written by a run that has lost its Lease", async () => {
+  it("is not changed by a run that has lost its Lease", async () => {
     const { ctx, now } = await killed();
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("lost")) };
     await assert.rejects(endLeaderOnly(underLease(ctx, fence)), /lost/);
     assert.deepEqual(now(), LEADER);
   });
 
-  it("keeps its owners if the run has lost its Lease", async () => {
+  it("keeps its managedFields if the run has lost its Lease", async () => {
     const { fixture, ctx } = served();
     fixture.kube.patch(SERVICE, { metadata: { managedFields: OWNERS } });
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new Error("lost")) };
@@ -108,7 +108,7 @@ describe("the Service of the servers while one is added or restarted", () => {
   });
 });
 
-describe("the narrowed Service under a tool that reverts changes", () => {
+describe("narrowing the Service to the leader, under a tool that reverts changes,", () => {
   const AUTOMATED = { prune: true, selfHeal: true };
   const automatedOf = ({ kube }: StepFixture) =>
     at(kube.peek(APPLICATION), "spec", "syncPolicy", "automated");
@@ -118,20 +118,20 @@ describe("the narrowed Service under a tool that reverts changes", () => {
     return fixture;
   }
 
-  it("has Argo CD's self-heal switched off for that time only", async () => {
+  it("switches Argo CD's self-heal off, and on again afterwards", async () => {
     const { fixture, ctx } = served(ALL, "true", underArgoCd());
     const during = await withLeaderOnly(ctx, () => Promise.resolve(automatedOf(fixture)));
     assert.deepEqual([during, automatedOf(fixture)], [{ prune: true, selfHeal: false }, AUTOMATED]);
     assert.doesNotMatch(JSON.stringify(fixture.kube.peek(SERVICE)), /openbao-raft-migration/);
   });
 
-  it("gets self-heal back from the run after a killed one", async () => {
+  it("switches self-heal on again if a killed run left it off", async () => {
     const { fixture, ctx, during } = await killed(underArgoCd());
     await withLeaderOnly(ctx, during);
     assert.deepEqual(automatedOf(fixture), AUTOMATED);
   });
 
-  it("switches on neither a self-heal that was off, nor an automatic sync that is off by now", async () => {
+  it("switches on neither a self-heal that was off, nor an automatic sync that the user has switched off since", async () => {
     const plain = served(ALL, "true", underArgoCd({}));
     await withLeaderOnly(plain.ctx, plain.during);
     assert.deepEqual(plain.fixture.kube.writesTo(APPLICATION), []);
@@ -151,7 +151,7 @@ describe("the narrowed Service under a tool that reverts changes", () => {
     assert.deepEqual(automatedOf(fixture), { prune: true, selfHeal: false });
   });
 
-  it("is narrowed again for a step-down if its selector was restored, and stays so afterwards", async () => {
+  it("is repeated by a nested call if the selector was reverted, and lasts until the outer call ends", async () => {
     const { fixture, ctx, now, during } = served();
     await withLeaderOnly(ctx, async () => {
       fixture.kube.patch(SERVICE, { spec: { selector: { "openbao-active": null } } });
@@ -164,9 +164,14 @@ describe("the narrowed Service under a tool that reverts changes", () => {
 describe("keeping clients away from sealed servers", () => {
   const STATUS = { exec: { command: ["bao", "status"] } };
   for (const [what, publishNotReadyAddresses, readinessProbe, selector] of [
-    ["is left to a Service that routes to ready pods", false, STATUS, ALL],
-    ["narrows a Service that routes to every pod", true, STATUS, LEADER],
-    ["narrows the Service if a sealed server is ready", false, { tcpSocket: { port: 8200 } }, LEADER],
+    ["does not change a Service that routes only to ready pods", false, STATUS, ALL],
+    ["narrows a Service to the leader if it also routes to pods that are not ready", true, STATUS, LEADER],
+    [
+      "narrows the Service to the leader if a sealed server passes the readiness probe",
+      false,
+      { tcpSocket: { port: 8200 } },
+      LEADER,
+    ],
   ] as const)
     it(what, async () => {
       const { fixture, ctx, during } = served();

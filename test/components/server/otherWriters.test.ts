@@ -30,13 +30,13 @@ describe("another pod that can write to the data volume (F22)", () => {
     [stop, ready],
     [carry, stopped],
   ] as const)
-    it(`is refused by step ${step.id}, which names it and writes nothing`, async () => {
+    it(`makes step ${step.id} refuse, name the pod and write nothing`, async () => {
       const fixture = withPod(await make());
       await refuses(fixture.run(step), "F22", /^look can also write to the data volume of openbao-0/);
       assert.deepEqual(fixture.kube.writes, []);
     });
 
-  it("may do so from a sidecar", async () => {
+  it("is found if a sidecar mounts the volume, but not if an ordinary init container does", async () => {
     const mount = { name: "c", volumeMounts: [{ name: "v", mountPath: "/v" }] };
     const volumes = [{ name: "v", persistentVolumeClaim: { claimName: "data-openbao-0" } }];
     for (const [restartPolicy, state] of [
@@ -49,7 +49,7 @@ describe("another pod that can write to the data volume (F22)", () => {
     }
   });
 
-  it("is none that has ended, reads alone, is of this program or has another volume", async () => {
+  it("is not reported if the pod has ended, mounts read-only, belongs to this program or mounts another volume", async () => {
     const readOnly = [{ name: "v", mountPath: "/v", readOnly: true }];
     const claim = { claimName: "data-openbao-0" };
     const volumes = [{ name: "v", persistentVolumeClaim: claim }];

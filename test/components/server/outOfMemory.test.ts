@@ -10,7 +10,7 @@ import { simulateTime } from "../../support/simulatedTime";
 
 const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
 
-/** The server's container as the kubelet tells of it, after so many restarts. */
+/** Returns the server's pod as the kubelet reports it after the given number of restarts. */
 function container(restartCount: number, reason: string) {
   return {
     metadata: { name: "openbao-0", namespace: "openbao", uid: "uid-0" },
@@ -22,10 +22,10 @@ function container(restartCount: number, reason: string) {
   };
 }
 
-/** At the second read of the content the server ends, and is sealed from then on. */
+/** Makes the server end at the second read of a secret, and stay sealed from then on. */
 function ending(ctx: AnyContext, reason: string): AnyContext {
   const kube = ctx.kube as FakeKube;
-  // An earlier end is none of this reading.
+  // An earlier termination must not be blamed on this comparison.
   kube.put(POD, container(3, "OOMKilled"));
   let reads = 0;
   const bao = intercepted(ctx, ({ path }) => {
@@ -36,10 +36,10 @@ function ending(ctx: AnyContext, reason: string): AnyContext {
   return { ...ctx, bao };
 }
 
-describe("a server whose memory does not hold all that is read (hazard F23)", () => {
+describe("a server that ends while the comparison reads it (hazard F23)", () => {
   simulateTime();
 
-  it("is named with its limit and the remedy, and no other node is read after it", async () => {
+  it("is reported with its memory limit and a remedy if it was OOMKilled, and no other node is read afterwards", async () => {
     const { context, said } = await comparing();
     const killed = ending(context, "OOMKilled");
     await assert.rejects(
@@ -51,7 +51,7 @@ describe("a server whose memory does not hold all that is read (hazard F23)", ()
     assert.equal(said.filter((line) => line.includes("read again from the next one")).length, 0);
   });
 
-  it("is not taken for one that ended for another reason", async () => {
+  it("is not reported as out of memory if it ended for another reason", async () => {
     const { context } = await comparing();
     const failed = ending(context, "Error");
     await assert.rejects(runPhases(compareStep("compare-verify"), failed), /the active node changed 4 times/);

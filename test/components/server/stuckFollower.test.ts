@@ -10,8 +10,8 @@ const [START, REJECTIONS] = [LINES.slice(0, 4), LINES.slice(4)];
 
 describe("a follower that hangs without Raft's TLS keyring (F42)", () => {
   const logs: [string, string[], boolean][] = [
-    ["rejects the leader again and again", LINES, true],
-    ["logs only warnings", REJECTIONS, true],
+    ["rejects the leader's connections again and again", LINES, true],
+    ["logs nothing but the rejected connections", REJECTIONS, true],
     ["was removed by the leader", [...START, "not part of stable configuration, aborting election"], true],
     ["was unsealed after all", [...LINES, "core: vault is unsealed"], false],
     ["joins for the first time", ["core: waiting for raft retry join process to complete", ...LINES], false],
@@ -20,14 +20,14 @@ describe("a follower that hangs without Raft's TLS keyring (F42)", () => {
     ["logs nothing", [], false],
   ];
   for (const [what, lines, isStuck] of logs)
-    it(`is ${isStuck ? "" : "not "}a server that ${what}`, () =>
+    it(`is ${isStuck ? "" : "not "}diagnosed from the log of a server that ${what}`, () =>
       assert.equal(logShowsStuckFollower(lines.join("\n")), isStuck));
 
   for (const [pod, hasLeader] of [
     ["openbao-1", false],
     ["openbao-0", true],
   ] as const)
-    it(`gets no command that deletes a volume: ${pod}, ${hasLeader ? "with" : "without"} a leader`, async () => {
+    it(`gets no advice to delete its volume if it is ${pod} in a cluster ${hasLeader ? "with" : "without"} a leader`, async () => {
       const raft = new FollowerFixture();
       const path = `/api/v1/namespaces/openbao/pods/${pod}`;
       raft.leader.isLeader = hasLeader;

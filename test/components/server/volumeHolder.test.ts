@@ -35,7 +35,7 @@ function serverOn(source: object = { csi: { driver: "driver.longhorn.io" } }) {
 }
 
 describe("the Job that keeps the server's volume attached during an outage", () => {
-  it("mounts a CSI volume read-only on the server's node, and goes away by itself", async () => {
+  it("mounts a CSI volume read-only on the server's node, and is deleted automatically when it ends", async () => {
     const { context, holder } = serverOn();
     await holdVolumes(context, "cluster");
     const { template, ttlSecondsAfterFinished } = holder()!;
@@ -46,7 +46,7 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     assert.deepEqual([ttlSecondsAfterFinished, affinity!.podAffinity], [0, undefined]);
   });
 
-  it("lasts through the Jobs of an outage that the run drives, and draws the next pod to its node", async () => {
+  it("lasts long enough for the Jobs of a rollback, and draws the server's next pod to its node by pod affinity", async () => {
     const { context, holder } = serverOn();
     await stopAllServers(context, "rollback", () => undefined);
     const { metadata, spec } = holder()!.template;
@@ -70,7 +70,7 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     );
   });
 
-  it("is not started for a folder of the node", async () => {
+  it("is not started for a local volume", async () => {
     const { context, holder } = serverOn({ local: { path: "/data" } });
     await holdVolumes(context, "cluster");
     assert.equal(holder(), undefined);
@@ -83,7 +83,7 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     assert.equal(holder(), undefined);
   });
 
-  it("does not stop the cutover if it is refused", async () => {
+  it("does not stop the cutover if creating it is forbidden", async () => {
     const { kube, context, said } = serverOn();
     kube.fail("create", JOBS, 403, "Forbidden");
     await holdVolumes(context, "cluster");

@@ -26,7 +26,7 @@ describe("a wait for an active server", () => {
     return said;
   }
 
-  it("shows a failed setup once within 10 s, and goes on when the cause is removed", async () => {
+  it("reports a failed post-unseal setup once, within 10 s, and succeeds when the server becomes active", async () => {
     const said = await saidEarly(standby(auditFailure()));
     assert.equal(said.length, 1);
     assert.match(said[0]!, /openbao-0 cannot become active, because an audit device cannot open its file/);
@@ -36,7 +36,7 @@ describe("a wait for an active server", () => {
     assert.deepEqual(await saidEarly(standby(STARTING)), []));
 });
 
-describe("the error of a step while a server's setup fails", () => {
+describe("the error of a step while a server's post-unseal setup fails", () => {
   it("gets the cause and the remedy if no server is active", async () => {
     const error = await explainElections(standby(auditFailure()).context, new Error("no active node"));
     assert.match((error as Error).message, /^openbao-0 cannot become active.* no active node$/);

@@ -70,7 +70,7 @@ async function isKept(fixture: StepFixture, words: RegExp): Promise<void> {
   );
 }
 
-describe("the proof before a working server's pod is deleted (hazard F117)", () => {
+describe("the proof that a new pod can start, before a working server's pod is deleted (hazard F117),", () => {
   simulateTime();
 
   for (const [spec, words] of [
@@ -90,15 +90,17 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     ],
     [{ nodeSelector: { disk: "ssd" } }, /does not match the pod's nodeSelector/],
   ] as const)
-    it(`refuses: ${words.source}`, () => isKept(server(spec), words));
+    it(`refuses a pod template with this fault: ${words.source}`, () => isKept(server(spec), words));
 
   for (const [title, spec] of Object.entries({
-    "an optional Secret": init({ envFrom: [{ secretRef: { name: "gone", optional: true } }] }),
-    "a key with an empty value": init({
+    "a missing Secret that is optional": init({ envFrom: [{ secretRef: { name: "gone", optional: true } }] }),
+    "a Secret's key with an empty value": init({
       env: [{ valueFrom: { secretKeyRef: { name: "there", key: "a" } } }],
     }),
-    "a volume that nobody mounts": { volumes: [{ name: "v", secret: { secretName: "gone" } }] },
-    "a pull Secret that the node does not need": { imagePullSecrets: [{ name: "gone" }] },
+    "a missing Secret in a volume that no container mounts": {
+      volumes: [{ name: "v", secret: { secretName: "gone" } }],
+    },
+    "a missing image pull Secret that the node does not need": { imagePullSecrets: [{ name: "gone" }] },
   }))
     it(`accepts ${title}`, () => isReplaced(server(spec)));
 
@@ -108,7 +110,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     [NODE, { metadata: { labels: { "kubernetes.io/hostname": "renamed" } } }, /PersistentVolume requires/],
     [CLAIM, { metadata: { deletionTimestamp: "2026-01-01T00:00:00Z" } }, /is being deleted/],
   ] as const)
-    it(`refuses, even after a test has passed: ${words.source}`, async () => {
+    it(`refuses if the node or the claim has changed after an earlier proof passed: ${words.source}`, async () => {
       const fixture = server();
       await proveSuccessors(fixture.context, ["openbao-0"]);
       fixture.kube.patch(path, patch);
@@ -128,13 +130,13 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     await isReplaced(fixture);
   });
 
-  it("does not let a hostPath volume move to a node on which it is empty", async () => {
+  it("refuses a cordoned node if the volume is a hostPath, which would be empty on another node", async () => {
     const fixture = server();
     fixture.kube.patch(NODE, CORDON).put(VOLUME, { spec: { hostPath: { path: "/data" } } });
     await isKept(fixture, /cordoned/);
   });
 
-  it("asks for the additional requests on the same node, and for all of them on another", async () => {
+  it("has the test pod request only the increase in memory on the same node, and the full amount on another node", async () => {
     const fixture = server(asking("3k"));
     fixture.kube.patch(POD, { spec: asking("1k") }).put(VOLUME, { spec: { csi: {} } });
     answerStartTests(fixture.kube, (pod) =>
@@ -147,7 +149,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     );
   });
 
-  it("counts what the old pod frees in a quota", async () => {
+  it("counts the requests that the old pod frees when it checks a ResourceQuota", async () => {
     const [same, grown] = ["1k", "2k"].map((memory) => {
       const fixture = server(asking(memory));
       const full = { "requests.memory": "1k" };
@@ -184,13 +186,13 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     ],
     [() => ({ phase: "Failed", reason: "SysctlForbidden", message: "no" }), /SysctlForbidden/],
   ] as const)
-    it(`refuses on the answer of Kubernetes: ${words.source}`, async () => {
+    it(`refuses if Kubernetes reports for the test pod: ${words.source}`, async () => {
       const fixture = server();
       answerStartTests(fixture.kube, status);
       await isKept(fixture, words);
     });
 
-  it("accepts a runtime that reports the missing command while it creates the container", async () => {
+  it("accepts a container runtime that reports the test pod's deliberately missing command as CreateContainerError", async () => {
     const fixture = server();
     answerStartTests(
       fixture.kube,
@@ -241,7 +243,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
       await (isShared ? isKept(fixture, /did not start within 1 s. Kubernetes warns/) : isReplaced(fixture));
     });
 
-  it("lets the kubelet repeat a pull that has failed once", async () => {
+  it("passes if an image pull fails once and the kubelet's retry succeeds", async () => {
     const fixture = server();
     answerStartTests(fixture.kube, (pod) => {
       const path = `${PODS}/${pod.metadata!.name}`;
@@ -252,7 +254,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     assert.doesNotMatch(fixture.said.join(), /not proven/);
   });
 
-  it("does not make a small difference of the requests the test pod's limit", async () => {
+  it("keeps the test pod's memory limit at the full request if it requests only a small increase", async () => {
     const fixture = server(asking("128Mi"));
     fixture.kube.patch(POD, { spec: asking("127Mi") });
     await isReplaced(fixture);
@@ -262,7 +264,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     });
   });
 
-  it("refuses for lack of room, unless the real pod's priority can make some", async () => {
+  it("refuses if no node has enough memory, unless the real pod's priority lets it preempt other pods", async () => {
     const [plain, favoured] = [0, 1000].map((priority) => {
       const fixture = server({ ...asking("3Gi"), ...init({}), priority });
       answerStartTests(fixture.kube, () => unschedulable("1 Insufficient memory."));
@@ -272,7 +274,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     await isReplaced(favoured!);
   });
 
-  describe("with a topology spread constraint that counts other pods", () => {
+  describe("with a topology spread constraint that counts other pods,", () => {
     const labels = { instance: "openbao" };
     const constraint = {
       maxSkew: 1,
@@ -290,10 +292,10 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     };
     const prove = ({ context }: StepFixture) => proveSuccessors(context, ["openbao-0"]);
 
-    it("refuses if one of them has come to the server's node", () =>
+    it("refuses if such a pod is on the server's node", () =>
       refuses(prove(beside("node-1")), "F117", /topology spread constraint .* also counts pod injector/));
 
-    it("accepts one that is elsewhere, ending, or of a lower priority", async () => {
+    it("accepts such a pod if it is on another node, is terminating, or has a lower priority", async () => {
       const ending = { deletionTimestamp: "2026-01-01T00:00:00Z" };
       for (const fixture of [
         beside("node-2"),
@@ -306,7 +308,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     });
   });
 
-  it("replaces a killed run's test pod, and repeats a test only for another pod", async () => {
+  it("replaces a killed run's test pod, and repeats the test only if the pod template has changed", async () => {
     const fixture = server();
     fixture.kube.put(`${PODS}/openbao-raft-start-test-0`, {});
     await proveSuccessors(fixture.context, ["openbao-0"]);
@@ -317,7 +319,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     assert.equal(testPods(fixture).length, 2);
   });
 
-  it("does not hold up a server that is sealed or down, or a user who has waived it", async () => {
+  it("is skipped if the server is sealed or down, or if the user has waived it", async () => {
     const [sealed, down, waived] = [server().onRaft({ sealed: true }), server(), server()];
     delete down.servers["openbao-0"];
     for (const { kube } of [sealed, down, waived]) kube.patch(NODE, CORDON);
@@ -326,7 +328,7 @@ describe("the proof before a working server's pod is deleted (hazard F117)", () 
     await isReplaced(waived, waived.with({ nextStartWaived: true }));
   });
 
-  it("holds up a rollback while a leader serves, and not once the quorum is lost", async () => {
+  it("can refuse a rollback while a leader serves, but not once the quorum is lost", async () => {
     const fixture = server().onRaft();
     fixture.kube.patch(NODE, CORDON);
     await refuses(

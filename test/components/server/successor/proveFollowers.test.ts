@@ -46,7 +46,7 @@ const secondIsFull = (pod: V1Pod) => (pod.metadata!.name!.endsWith("-2") ? FULL 
 describe("the proof that the followers can start (hazard I42)", () => {
   simulateTime();
 
-  it("asks for all of each follower's requests, on the nodes that the others leave", async () => {
+  it("starts a test pod with each follower's full requests, on the nodes that no other server takes", async () => {
     const fixture = cluster();
     await proveFollowers(fixture.context);
     assert.deepEqual(testPods(fixture).map(allowedNodes), [["node-2", "node-3"], ["node-2"]]);
@@ -55,7 +55,7 @@ describe("the proof that the followers can start (hazard I42)", () => {
     assert.equal((await fixture.kube.list(PODS)).length, 1);
   });
 
-  it("stops step pause before it changes anything if a follower has no room", async () => {
+  it("makes step pause refuse before it changes anything if no node has room for a follower", async () => {
     const fixture = cluster(secondIsFull);
     await refuses(
       pause.act(fixture.context),
@@ -65,14 +65,14 @@ describe("the proof that the followers can start (hazard I42)", () => {
     assert.deepEqual(fixture.kube.writes.filter(isBesideProof), []);
   });
 
-  it("tests nothing for one Raft node, or with a waiver", async () => {
+  it("starts no test pod for a single replica, or with a waiver", async () => {
     const fixture = cluster(secondIsFull);
     for (const input of [{ replicas: 1 }, { followerNodesWaived: true }, { nextStartWaived: true }])
       await proveFollowers(fixture.with(input));
     assert.deepEqual(testPods(fixture), []);
   });
 
-  it("leaves out a follower that runs already", async () => {
+  it("starts no test pod for a follower that is already running", async () => {
     const fixture = cluster();
     fixture.kube.put(`${PODS}/openbao-1`, { metadata: { labels }, spec: { nodeName: "node-2" } });
     await proveFollowers(fixture.context);

@@ -13,7 +13,7 @@ import { refuses } from "../../../support/refuses";
 import { underLease } from "../../../../components/access/underLease";
 import { LeaseHeld } from "../../../../components/cluster/lease";
 
-/** A sealed server that answers each key with the next of `replies`; `opensAt` says at which call it is open. */
+/** A sealed server that answers each key with the next of `replies`, and is unsealed after `opensAt` keys. */
 function sealedServer(
   replies: readonly number[],
   opensAt: number,
@@ -42,31 +42,31 @@ function sealedServer(
 }
 
 describe("unsealing a pod", () => {
-  it("takes an open server for success, though the call lost a race with the hook and failed", async () => {
+  it("succeeds if the request fails but the server is unsealed, as after a race with a hook", async () => {
     const { ctx, calls } = sealedServer([500], 1);
     await unsealPod(ctx, "openbao-0");
     assert.equal(calls(), 1);
   });
 
-  it("gives the key to that pod by its own name, never to the Service (I3)", async () => {
+  it("sends the key to that pod by its own name, never to the Service (I3)", async () => {
     const { ctx, asked } = sealedServer([200], 1);
     await unsealPod(ctx, "openbao-0");
     assert.deepEqual([...asked], ["openbao-0"]);
   });
 
-  it("gives the key again while the server is sealed", async () => {
+  it("sends the key again if the server is still sealed", async () => {
     const { ctx, calls } = sealedServer([500, 200], 2);
     await unsealPod(ctx, "openbao-0");
     assert.equal(calls(), 2);
   });
 
-  it("refuses a key that the server calls wrong, and says that nothing is lost (hazard F24)", async () => {
+  it("fails if the server rejects the key three times, and says that nothing is lost (hazard F24)", async () => {
     const { ctx, calls } = sealedServer([400], 99);
     await refuses(unsealPod(ctx, "openbao-0"), "F24", /does not unseal openbao-0.*Nothing is lost/);
     assert.equal(calls(), 3);
   });
 
-  it("stops when the Lease is lost, with no key given (hazard F10)", async () => {
+  it("sends no key once the Lease is lost (hazard F10)", async () => {
     const { ctx, calls } = sealedServer([200], 1);
     const fence = { ...ctx.lease, assertHeld: () => Promise.reject(new LeaseHeld("the Lease is lost")) };
     await assert.rejects(unsealPod(underLease(ctx, fence), "openbao-0"), /Lease is lost/);
@@ -77,7 +77,7 @@ describe("unsealing a pod", () => {
 describe("a pod whose postStart hook still waits (phase Pending)", () => {
   const POD = "/api/v1/namespaces/openbao/pods/openbao-0";
 
-  it("is asked already: a port-forward reaches the server before the kubelet says Running", async () => {
+  it("is already asked for its seal status, because a port-forward reaches the server before the pod is Running", async () => {
     const fixture = new StepFixture("unseal-0").onRaft({ sealed: true });
     fixture.kube.put(POD, {
       metadata: { uid: "u" },
@@ -87,7 +87,7 @@ describe("a pod whose postStart hook still waits (phase Pending)", () => {
     assert.equal((await readServerState(fixture.context)).isMigrated, true);
   });
 
-  it("is not asked while it has no node, or while it goes away", async () => {
+  it("is not asked for its seal status while it has no node, or while it is terminating", async () => {
     const fixture = new StepFixture("unseal-0").onRaft();
     fixture.kube.put(POD, { metadata: { uid: "u" }, spec: {}, status: { phase: "Pending" } });
     assert.equal((await readServerState(fixture.context)).status0, undefined);
@@ -100,7 +100,7 @@ describe("a pod whose postStart hook still waits (phase Pending)", () => {
   });
 });
 
-describe("a look at openbao-0", () => {
+describe("reading the state of openbao-0", () => {
   /** Fails the first `silent` calls with `cause`, then answers. */
   function lateServer(silent: number, cause: Error): { ctx: AnyContext; calls: () => number } {
     let calls = 0;
@@ -117,18 +117,18 @@ describe("a look at openbao-0", () => {
     return { ctx: { ...fixture.context, bao: () => bao }, calls: () => calls };
   }
 
-  it("asks a silent server again: it may be opening its store (hazard I3)", async () => {
+  it("retries a request that timed out, because the server may be opening its store (hazard I3)", async () => {
     const { ctx, calls } = lateServer(2, new NoAnswer("no answer within 5000 ms"));
     const { status0, isMigrated } = await readServerState(ctx);
     assert.deepEqual([status0?.storageType, isMigrated, calls()], ["raft", true, 3]);
   });
 
-  it("takes a refused connection for nobody there, at once", async () => {
+  it("reports no server, without a retry, if the connection is refused", async () => {
     const { ctx, calls } = lateServer(1, new Error("connection refused"));
     assert.deepEqual([(await readServerState(ctx)).status0, calls()], [undefined, 1]);
   });
 
-  it("takes a server that stays silent for nobody there, after its bound", async () => {
+  it("reports no server if there is no answer within the time limit", async () => {
     const { ctx } = lateServer(1_000_000, new NoAnswer("no answer within 5000 ms"));
     assert.equal(
       (await readServerState({ ...ctx, input: { ...ctx.input, podTimeoutSeconds: 0.02 } })).status0,

@@ -10,10 +10,13 @@ import { KEY_SECRET, SECRETS } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { printed } from "../../../support/printed";
 
-describe("the only keys of the old store, while an init that nobody paused may write over them (devantler-tech/platform#1982)", () => {
+describe("the old store's keys, which an init Job could overwrite (devantler-tech/platform#1982),", () => {
   let empty: EmptyStoreFixture;
 
-  /** Step set-aside has run on a stopped server, which is started again on the empty volume. */
+  /**
+   * Runs step set-aside on a stopped server, restarts it on the empty volume, and returns the name of the
+   * keys' copy.
+   */
   async function aside(method: "restore" | "reseed"): Promise<string> {
     empty = await new EmptyStoreFixture(method).ready();
     empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
@@ -28,7 +31,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
 
   const writtenOver = (key = "theirs") => empty.kube.put(KEY_SECRET, keySecretOf(key, key));
 
-  /** As the command of the refusal does. */
+  /** Restores the key Secret from its copy, as the command in the refusal does. */
   const putBack = (copy: string) =>
     empty.kube.mergePatch(KEY_SECRET, {
       data: empty.kube.peek<{ data: object }>(`${SECRETS}/${copy}`)!.data,
@@ -43,7 +46,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
   }
 
   for (const method of ["restore", "reseed"] as const)
-    it(`lie in an immutable Secret before the old store is set aside (${method})`, async () => {
+    it(`are copied to an immutable Secret before the old store is set aside (${method})`, async () => {
       const copy = await aside(method);
       assert.equal(empty.stored("unseal-key", copy), empty.stored("unseal-key"));
       assert.equal(empty.kube.peek<{ immutable: boolean }>(`${SECRETS}/${copy}`)?.immutable, true);
@@ -53,7 +56,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
       assert.ok(made.indexOf("secrets") >= 0 && made.indexOf("secrets") < made.indexOf("jobs"), String(made));
     });
 
-  it("are copied once, and other keys of a later try to another place", async () => {
+  it("are copied only once, and different keys are later copied to another Secret", async () => {
     const copy = await aside("restore");
     assert.equal(await backUpKeys(empty.context), copy);
     writtenOver();
@@ -63,7 +66,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
     assert.notEqual(empty.stored("unseal-key", copy), "theirs");
   });
 
-  it("have a copy of their own in each reseed after a rollback: they may have been changed in between (F26)", async () => {
+  it("get a new copy in each reseed after a rollback, because they may have changed in between (F26)", async () => {
     const first = await aside("reseed");
     await empty.done("rollback-resume");
     writtenOver("rekeyed");
@@ -73,7 +76,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
   });
 
   for (const method of ["restore", "reseed"] as const)
-    it(`are put back by a command that writes over others, which are copied first (F26, ${method})`, async () => {
+    it(`come with a command to restore them if they were overwritten, after the new keys were copied too (F26, ${method})`, async () => {
       const copy = await aside(method);
       writtenOver();
       const why = await (method === "reseed" ? backUpKeys(empty.context) : run(restore)).then(
@@ -86,7 +89,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
       assert.ok(why.includes(`get secret ${copy} `));
     });
 
-  it("are asked for before the old store is set aside, where the key Secret holds others by then (F26)", async () => {
+  it("must be back in the key Secret before step set-aside starts its Job (F26)", async () => {
     empty = await new EmptyStoreFixture("restore").ready();
     empty.kube.drop("/api/v1/namespaces/openbao/configmaps/openbao-raft-migration-journal");
     empty.stopped();
@@ -100,7 +103,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
   });
 
   for (const key of ["theirs", "REPLACE_AFTER_INIT"])
-    it(`are put back from their copy when the key Secret holds ${key}: restore names it, and goes on (F26)`, async () => {
+    it(`must be restored from their copy before step restore continues, if the key Secret now holds ${key} (F26)`, async () => {
       const copy = await aside("restore");
       writtenOver(key);
       await refusesWith(restore, copy);
@@ -108,7 +111,7 @@ describe("the only keys of the old store, while an init that nobody paused may w
       assert.equal((await run(restore)).observed["clusterId"], "source");
     });
 
-  it("are put back before a reseed keeps them: it never takes another's keys for the old ones (F26)", async () => {
+  it("must be restored from their copy before a reseed initialises, if they were overwritten (F26)", async () => {
     const copy = await aside("reseed");
     assert.equal(copy, keyBackupName(empty.context.input.keySecret));
     writtenOver();

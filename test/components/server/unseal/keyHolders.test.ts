@@ -10,10 +10,10 @@ const WITH_CA = {
   volumes: [{ name: "tls", secret: { secretName: "ca" } }],
 };
 
-describe("the command that people type", () => {
+describe("the command that key holders are asked to run", () => {
   const ctx = new StepFixture("harden-shares").with({ tls: { caSecret: "ca", caKey: "ca.crt" } });
 
-  it("asks for a token itself, and verifies the server's certificate within the quotes", () => {
+  it("prompts for a token, and has the TLS options inside its quoted shell script", () => {
     const words = ["operator", "rotate-keys", "-verify"];
     const request = keyHolderRequest(ctx, "openbao-1", words, { spec: WITH_CA, asksToken: true });
     assert.equal(
@@ -23,7 +23,7 @@ describe("the command that people type", () => {
     assert.match(request.instructions(Date.now()), /^This run waits/);
   });
 
-  it("says that it does not verify the certificate if the pod lacks the CA", () => {
+  it("skips TLS verification, and the instructions say so, if the pod does not mount the CA", () => {
     const request = keyHolderRequest(ctx, "openbao-1", UNSEAL, { spec: { containers: [] } });
     assert.match(commandLine(request.command, PLACE), / unseal -tls-skip-verify$/);
     assert.match(request.instructions(Date.now()), /^The command does not verify .* Secret ca\./);

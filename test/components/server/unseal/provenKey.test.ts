@@ -19,7 +19,7 @@ import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";
 
-describe("a key that was changed after its proof (hazard F26)", () => {
+describe("an unseal key that was changed after step key-proof (hazard F26)", () => {
   const other = "0d".repeat(32);
 
   it("is not given to openbao-0", async () => {
@@ -37,7 +37,7 @@ describe("a key that was changed after its proof (hazard F26)", () => {
       /key holders/,
     ));
 
-  it("is not given to a follower, which it would wedge", async () => {
+  it("is not given to a follower, which would hang with it", async () => {
     const fixture = await new StepFixture("follower-1")
       .onRaft()
       .release({}, true)
@@ -61,7 +61,7 @@ describe("a key that was changed after its proof (hazard F26)", () => {
     ["migrate", "key-proof"],
     ["none", "snapshot"],
   ] as const)
-    it(`starts no follower, whose own hook would give it (carry: ${method})`, async () => {
+    it(`is refused before a follower is started, whose own hook would use it (carry: ${method})`, async () => {
       const fixture = pausedOnRaft("follower-1");
       fixture.servers["openbao-0"]!.peers = [];
       await fixture.done("inventory-cutover");
@@ -74,13 +74,13 @@ describe("a key that was changed after its proof (hazard F26)", () => {
       assert.ok(!fixture.kube.writes.some(({ path }) => path.endsWith("/scale")));
     });
 
-  it("is let through when a store of an earlier version has no proof in its journal", async () => {
+  it("is not looked for if the journal, written by an earlier release, has no key proof", async () => {
     await provenKey(new StepFixture("unseal-0").context);
   });
 });
 
-describe("the key proof of file storage, on the migration methods that have none (F24)", () => {
-  it("of an earlier try with migrate does not stop the new keys of a reseed (F26)", async () => {
+describe("the key proof that an earlier attempt with the method migrate has recorded (F24)", () => {
+  it("does not reject the new keys of a reseed (F26)", async () => {
     const fixture = await pausedOnRaft("unseal-0").provenKey("0d".repeat(32));
     await provenKey(fixture.on("reseed"));
     await assert.rejects(provenKey(fixture.context), /\[F26\]/);
@@ -98,14 +98,14 @@ describe("a key file that replaces the key holders after the stop", () => {
     };
   }
 
-  it("unseals the server without waiting for a Job", async () => {
+  it("unseals the server without first testing the key in a Job", async () => {
     const { ctx, jobs } = await takenOver("unseal-0", STEP_KEY);
     const server = new SharedServer();
     await unseal.act({ ...ctx, bao: () => server });
     assert.deepEqual([server.sealed, jobs.seen], [false, 0]);
   });
 
-  it("is tested once before followers get it, and must not change afterwards", async () => {
+  it("is tested once in a Job before followers get its key, and is refused if it changes afterwards", async () => {
     const { ctx, jobs } = await takenOver("follower-1", STEP_KEY);
     await assertProven(ctx);
     await assertProven(ctx);
@@ -114,7 +114,7 @@ describe("a key file that replaces the key holders after the stop", () => {
   });
 
   for (const step of [rollbackStop, restartNodes])
-    it(`is refused before step ${step.id} stops a server, if it has another key`, async () => {
+    it(`is refused before step ${step.id} stops a server, if it has the wrong key`, async () => {
       const { ctx, fixture } = await takenOver(step.id, "0d".repeat(32));
       await refuses(step.act(ctx), "F24", /Nothing was stopped/);
       await assert.rejects(step.act(ctx), prints(/rekeyed on Raft[^]*unseal.people/));

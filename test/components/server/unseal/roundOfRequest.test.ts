@@ -14,8 +14,8 @@ function migration(fixture = new StepFixture("trial")) {
   };
 }
 
-describe("the round of a request to the key holders", () => {
-  it("counts from 1 to 6 in a straight migration", async () => {
+describe("the heading of an unseal round for the key holders", () => {
+  it("counts from 1 to 6 in an uninterrupted migration", async () => {
     const [ask, trial] = [migration(), randomUUID()];
     const requests = [
       ["trial", trial],
@@ -29,14 +29,14 @@ describe("the round of a request to the key holders", () => {
       assert.match(await ask(step, pod), new RegExp(`^Unseal round ${at + 1} of 6: `));
   });
 
-  it("keeps its number after a timeout, and is additional once the key holders have completed it", async () => {
+  it('keeps its number after a timeout, and says "additional" if a completed round is needed again', async () => {
     const ask = migration();
     assert.match(await ask("unseal-0", "openbao-0", false), /^Unseal round 3 of 6/);
     assert.match(await ask("unseal-0", "openbao-0"), /^Unseal round 3 of 6/);
     assert.match(await ask("unseal-0", "openbao-0"), /^Additional unseal round: openbao-0 was restarted/);
   });
 
-  it("is additional for the start that a crashed trial repeats, and for the trial of stage cutover", async () => {
+  it('says "additional" for a start that a crashed trial repeats, and for the trial of stage cutover', async () => {
     const [ask, retry] = [migration(), randomUUID()];
     await ask("trial", randomUUID());
     assert.match(await ask("trial", retry), /^Additional unseal round: the trial is repeated.* start 1 /);
@@ -44,14 +44,14 @@ describe("the round of a request to the key holders", () => {
     assert.match(await ask("trial-cutover", randomUUID()), /^Additional unseal round: the trial is repeated/);
   });
 
-  it("is additional for a server that an earlier release has already added", async () => {
+  it('says "additional" for a server that an earlier release has already added', async () => {
     const ask = migration(await new StepFixture("trial").done("follower-1"));
     assert.match(await ask("follower-2", "openbao-1"), /^Additional/);
     assert.match(await ask("follower-2", "openbao-0"), /^Additional/);
     assert.match(await ask("follower-2", "openbao-2"), /^Unseal round 5 of 6/);
   });
 
-  it("says what it is for in a rollback, after which the numbers are used again", async () => {
+  it("is different for each round of a rollback, after which the numbers are used again", async () => {
     const fixture = new StepFixture("trial");
     const [ask, copy] = [migration(fixture), randomUUID()];
     await ask("unseal-0", "openbao-0");
@@ -63,7 +63,7 @@ describe("the round of a request to the key holders", () => {
     assert.match(await ask("unseal-0", "openbao-0"), /^Unseal round 3 of 6/);
   });
 
-  it("names stage harden and the snapshot command", async () => {
+  it("names stage harden or the snapshot command if the round belongs to one of them", async () => {
     const ask = migration();
     assert.match(await ask("restart-sealed", "openbao-1"), /^Unseal round of stage harden: openbao-1 /);
     assert.match(await ask("snapshot-command", randomUUID()), /^Unseal round for the snapshot: .* restores/);

@@ -28,7 +28,7 @@ const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
 const NAMES = ["a", "b", "c"];
 const KEY_SECRET = { name: "openbao-unseal", unsealKey: NAMES, rootToken: "root-token" };
 
-/** `key Secret` holds these shares, by the names a, b and c. */
+/** Stores these shares in the key Secret, under the names a, b and c. */
 function sharing(fixture: StepFixture, shares = keyShares()): AnyContext {
   const data = Object.fromEntries(
     NAMES.map((name, at) => [name, Buffer.from(shares[at]!).toString("base64")]),
@@ -41,7 +41,7 @@ function sharing(fixture: StepFixture, shares = keyShares()): AnyContext {
   };
 }
 
-/** Opens openbao-0, and keeps what the run says. */
+/** Unseals openbao-0, and returns what the run has printed. */
 async function open(ctx: AnyContext, server: SharedServer, during = () => {}): Promise<string[]> {
   const said: string[] = [];
   const own = { ...ctx, bao: () => server, log: logTo(said) };
@@ -54,26 +54,26 @@ async function open(ctx: AnyContext, server: SharedServer, during = () => {}): P
 describe("several key shares in the key Secret", () => {
   simulateTime();
 
-  it("are given one after another until the server opens, and no more of them", async () => {
+  it("are sent one after another, and only until the server is unsealed", async () => {
     const server = new SharedServer();
     await open(sharing(new StepFixture("unseal-0")), server);
     assert.deepEqual([server.sealed, server.given], [false, keyShares().slice(0, 2)]);
   });
 
-  it("go on where a run that died has given one", async () => {
+  it("unseal the server even if a run that died has already sent one share", async () => {
     const server = new SharedServer();
     server.give(keyShares()[0]!);
     await open(sharing(new StepFixture("unseal-0")), server);
     assert.equal(server.sealed, false);
   });
 
-  it("are too few where the config names one and two are needed (F24)", () =>
+  it("are refused if the config names one share and the server needs two (F24)", () =>
     assert.rejects(
       open(new StepFixture("unseal-0").context, new SharedServer()),
       /needs 2 key shares.*names 1/,
     ));
 
-  it("are told by their names where one is there twice, and where they are not of one key (F25)", async () => {
+  it("are reported by name, never by value, if they are duplicates, differ in length or are malformed (F25)", async () => {
     const [first, second] = keyShares() as [string, string];
     const fixture = new StepFixture("unseal-0");
     const fault = (shares: string[]) =>
@@ -95,7 +95,7 @@ describe("several key shares in the key Secret", () => {
     );
   });
 
-  it("are proven on the store as the key that they make, whichever of them are named", async () => {
+  it("are proven as the key that they combine to, so other shares of the same key also count as proven", async () => {
     const fixture = new StepFixture("key-proof");
     fixture.servers["openbao-0"]!.seal["t"] = 2;
     provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));
@@ -110,7 +110,7 @@ describe("several key shares in the key Secret", () => {
     [3, /together, the key shares in "a", "b", "c" of Secret "openbao-unseal" do not unseal/],
     [4, /needs 4 key shares, but the config names 3/],
   ] as const)
-    it(`are refused while the server still serves, where one of three is wrong and ${needed} are needed (F24)`, async () => {
+    it(`are refused by step key-proof if one of three is wrong and ${needed} are needed (F24)`, async () => {
       const fixture = new StepFixture("key-proof");
       fixture.servers["openbao-0"]!.seal["t"] = needed;
       provesKeys(fixture, sealedStore({ unsealKey: Buffer.from(STEP_KEY, "hex") }));
@@ -129,7 +129,7 @@ describe("key shares that people hold", () => {
     return { ...context, input, keys: () => assert.fail("no key of the Secret is read") };
   };
 
-  it("are asked for with the command to type, and counted; nothing is given by this program", async () => {
+  it("are requested with the command to type, and the run reports their count without sending any itself", async () => {
     const server = new SharedServer();
     const [first, second] = keyShares() as [string, string];
     const said = await open(held(), server, () => {
@@ -145,7 +145,7 @@ describe("key shares that people hold", () => {
     assert.equal(server.given.length, 2);
   });
 
-  it("begin again where one was wrong, and the run says so", async () => {
+  it("are counted from 0 again if one was wrong, and the run says so", async () => {
     const server = new SharedServer();
     const [first, second] = keyShares() as [string, string];
     const wrong = keyShares("aa".repeat(32), [9])[0]!;
@@ -160,7 +160,7 @@ describe("key shares that people hold", () => {
     );
   });
 
-  it("are told to be needed again where the first of them came before the run had looked", async () => {
+  it("are all requested again if the server's count drops, even if the first ones were entered before the run asked", async () => {
     const progress = [2, 2, 1];
     const request = () => {
       const sealed = progress.length > 0;
@@ -180,14 +180,14 @@ describe("key shares that people hold", () => {
     assert.match(said[1]!, /1 of 3 .*all of them must be entered again/);
   });
 
-  it("end the wait at its bound with the exit code of a timeout, and with what to run", () =>
+  it("are awaited only until the time limit, after which a timeout error says what to do", () =>
     assert.rejects(open(held("unseal-0", 0.1), new SharedServer()), (error: unknown) => {
       assert.equal(error instanceof KubeError && error.reason, "Timeout");
       assert.match(printed(error), /The store is intact. Gather enough key holders/);
       return true;
     }));
 
-  it("are proved by the trial: step key-proof notes who opens the store, and reads no key", async () => {
+  it("are not read by step key-proof, which only records that people unseal the store", async () => {
     const fixture = new StepFixture("key-proof");
     provesKeys(fixture, sealedStore());
     const ctx = { ...held(), input: { ...held().input, step: "key-proof" } };
@@ -198,7 +198,7 @@ describe("key shares that people hold", () => {
     assert.equal(await hasProvenKey(fixture.context), false);
   });
 
-  it("are not asked for by the trial of stage cutover while the last one tells the same: the secrets are read live", async () => {
+  it("are not requested by step trial-cutover if the last trial still applies, and the inventory is then read from the live server", async () => {
     const fixture = new StepFixture("trial-cutover").rendered("file");
     const model = new ModelOpenBao(modelContent());
     const hmacKey = await inventoryKey(fixture.kube, "openbao");
@@ -223,7 +223,7 @@ describe("a server with auto-unseal", () => {
 
   const seal = { type: "transit", recovery_seal: true };
 
-  it("is waited for, and given nothing", async () => {
+  it("is sent no key, and the run waits until it unseals itself", async () => {
     const server = new SharedServer([], seal);
     const said = await open(new StepFixture("unseal-0").context, server, () => {
       setTimeout(() => (server.sealed = false), 300);
@@ -231,7 +231,7 @@ describe("a server with auto-unseal", () => {
     assert.deepEqual([server.given, said], [[], []]);
   });
 
-  it("that does not reach its key ends the wait with a sound store, and with its own words", () => {
+  it("that cannot reach its key causes an error that quotes its log and says that the store is intact", () => {
     const { kube, context } = new StepFixture("unseal-0");
     const path = POD;
     kube.put(path, { ...kube.peek(path), spec: { containers: [{ name: "openbao" }] } });
@@ -248,7 +248,7 @@ describe("a server with auto-unseal", () => {
     );
   });
 
-  it("that is asked for a key by nobody has its seal noted by step key-proof", async () => {
+  it("has its seal type recorded by step key-proof, which reads no unseal key", async () => {
     const fixture = new StepFixture("key-proof");
     Object.assign(fixture.servers["openbao-0"]!.seal, seal);
     provesKeys(fixture, sealedStore());
