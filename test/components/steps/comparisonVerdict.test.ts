@@ -60,7 +60,7 @@ function useAsClientsDo(content: ModelContent): void {
 }
 
 describe("the comparison with a server that is in use (F23)", () => {
-  it("counts what clients did, and lists none of it", async () => {
+  it("counts the items that clients deleted, changed and added, and lists none of them", async () => {
     const { fixture, content, compare } = await migrated();
     useAsClientsDo(content);
     const { lost, regressed } = await compare();
@@ -85,17 +85,23 @@ describe("the comparison with a server that is in use (F23)", () => {
       /an audit device is missing/,
     ],
     "a missing transit key": [(content) => (content.transit = {}), /a transit key is missing/],
-    "another transit key": [(content) => (content.transitMaterial = "other"), /no longer decrypts/],
-    "an altered version": [
+    "a transit key with different key material": [
+      (content) => (content.transitMaterial = "other"),
+      /no longer decrypts/,
+    ],
+    "an altered version of a secret": [
       (content) => (content.kv2["app/api"] = { 1: { data: "x" } }),
       /version 1 has different content/,
     ],
-    "an outdated secret": [(content) => delete content.kv2["app/db"]![3], /version went back from 3 to 2/],
+    "a secret whose version went back": [
+      (content) => delete content.kv2["app/db"]![3],
+      /version went back from 3 to 2/,
+    ],
     "an unreadable secret": [(_content, model) => model.planted.set("old/s5", 400), /unreadable after/],
     "a listing that fails": [(_content, model) => model.planted.set("old/", 400), /can no longer be listed/],
   };
   for (const [what, [inject, message]] of Object.entries(LOSSES))
-    it(`stops at ${what} beside clients that delete, until the printed ids are accepted`, async () => {
+    it(`refuses ${what} even while clients delete items, until the user accepts the printed ids`, async () => {
       const { content, model, compare } = await migrated();
       useAsClientsDo(content);
       inject(content, model);
@@ -115,27 +121,27 @@ describe("the comparison with a server that is in use (F23)", () => {
     [40, 21, false],
     [40, 20, true],
   ] as const)
-    it(`${stops ? "stops" : "goes on"} if ${has} of a mount's ${had} secrets are left`, async () => {
+    it(`${stops ? "refuses" : "passes"} if ${has} of a mount's ${had} secrets are left`, async () => {
       const { content, compare } = await migrated(had);
       content.kv1 = secrets(has);
       if (stops) await refuses(compare(), "F23", /a mount had/);
       else assert.equal((await compare()).deleted, had - has);
     });
 
-  it("stops if all of many tokens are gone", async () => {
+  it("refuses if all of 100 tokens are gone", async () => {
     const { content, compare } = await migrated(100);
     content.tokens = ["the program's"];
     await refuses(compare(), "F23", /lists only one token/);
   });
 
-  it("goes on if short-lived secrets have all been replaced by others", async () => {
+  it("passes if short-lived secrets have all been replaced by others", async () => {
     const { content, compare } = await migrated();
     content.kv1 = secrets(30, "later");
     const { deleted, added } = await compare();
     assert.deepEqual([deleted, added], [40, 30]);
   });
 
-  it("goes on if a volatile mount was emptied, and does not count additions as differences", async () => {
+  it("passes if a mount that is configured as volatile was emptied, and does not count additions as differences", async () => {
     const { content, compare } = await migrated();
     content.kv1 = secrets(2, "later");
     const { excused, added } = await compare({ volatile: ["old"] });
@@ -153,7 +159,7 @@ describe("the comparison with a server that is in use (F23)", () => {
     await refuses(compare(), "F23", /a mount had 40 /);
   });
 
-  it("still misses the secrets of a mount that could not be listed before the stop, and says what it lacks", async () => {
+  it("still detects lost secrets in a mount that could not be listed before the stop, and says what was not compared", async () => {
     const { fixture, content, model, context, compare } = await migrated(300);
     model.planted.set("old/", 500);
     await cutoverInventory.act(context());
@@ -171,7 +177,7 @@ describe("a strict comparison (F23)", () => {
     ["inventory.strict", { strict: true }],
     ["a migration method without a verified copy", { method: MIGRATION_METHODS.restore }],
   ] as const)
-    it(`stops at a single delete with ${why}, but not at a policy that has the same text`, async () => {
+    it(`refuses a single deleted secret with ${why}, but accepts a policy that was rewritten with the same text`, async () => {
       const { content, compare } = await migrated();
       rewritePolicy(content);
       assert.equal((await compare(input)).sameDigest, true);
@@ -179,7 +185,7 @@ describe("a strict comparison (F23)", () => {
       await refuses(compare(input), "F23", /found 1 item lost/);
     });
 
-  it("finds the policies equal to those in an inventory of format 1", async () => {
+  it("finds no difference against an inventory that was saved in the older format 1", async () => {
     const { fixture, model, before, hmacKey, compare } = await migrated();
     const old = await takeInventory(model, "token", { hmacKey, before: { ...before, format: undefined } });
     await saveInventory(fixture.kube, "openbao", "cutover", old);

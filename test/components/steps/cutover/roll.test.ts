@@ -13,12 +13,12 @@ import { jobsEnd } from "../../../support/jobsEnd";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { scalings } from "../../../support/fixtures/stepFixtures";
 
-/** The cluster after the flip: the template is new, the pod is not. */
+/** The cluster after step flip: the pod template is new, but the pod is still the old one. */
 function flipped(): StepFixture {
   return new StepFixture("roll").release(RAFT_VALUES, true).statefulSet(1, "rev-2").pod0("rev-1");
 }
 
-/** What the StatefulSet's controller does once the pod is gone. */
+/** Recreates a deleted pod, as the StatefulSet's controller does, and returns the bodies of the deletions. */
 function remakes(fixture: StepFixture, made: () => unknown): readonly (object | undefined)[] {
   const removed: (object | undefined)[] = [];
   const remove = fixture.kube.remove.bind(fixture.kube);
@@ -38,7 +38,7 @@ function silent(fixture: StepFixture): StepFixture {
   return fixture;
 }
 
-/** The StatefulSet's controller under a scaling, and the order of what was done. */
+/** Reacts to scaling as the StatefulSet's controller does, and records the order of scalings and Jobs. */
 function scaled(fixture: StepFixture, started: (fixture: StepFixture) => unknown = (one) => one.onRaft()) {
   const acts: string[] = [];
   fixture.kube.onWrite(({ verb, path, body }) => {
@@ -53,13 +53,13 @@ function scaled(fixture: StepFixture, started: (fixture: StepFixture) => unknown
   return { fixture, acts };
 }
 
-describe("step roll, since updateStrategy OnDelete replaces no pod (hazards I4, I40)", () => {
+describe("step roll (hazards I4, I40)", () => {
   for (const [what, fixture] of [
     ["of the old revision", flipped],
     ["of the new revision that started on the old ConfigMap", () => flipped().pod0("rev-2")],
     ["of the old revision that does not answer", () => silent(flipped())],
   ] as const)
-    it(`stops a pod ${what}, and carries over what it has taken before Raft starts (F68)`, async () => {
+    it(`stops a pod ${what}, and copies the file storage again before it starts Raft (F68)`, async () => {
       const done = scaled(jobsEnd(fixture(), 0, { entries: 6 }));
       const { result, observed } = await done.fixture.run(roll);
       assert.equal(result, "done");
@@ -68,44 +68,44 @@ describe("step roll, since updateStrategy OnDelete replaces no pod (hazards I4, 
       assert.equal((await done.fixture.context.journal.done("carry"))?.observed["entries"], 6);
     });
 
-  it("starts no Raft server where the file storage and the copy were both written to (F68)", async () => {
+  it("refuses to start the server on Raft if both the file storage and its Raft copy were written to (F68)", async () => {
     const { fixture, acts } = scaled(jobsEnd(flipped(), 25, {}));
     await refuses(fixture.run(roll), "F68");
     assert.deepEqual(acts, ["0", "openbao-raft-carry"]);
   });
 
-  it("goes on with a copy on which a server has run, when nothing came to the file storage since (F68)", async () => {
+  it("keeps a Raft copy on which a server has run, if the file storage has not changed since (F68)", async () => {
     const { fixture, acts } = scaled(jobsEnd(silent(flipped()), 26, {}));
     assert.equal((await fixture.run(roll)).result, "done");
     assert.deepEqual(acts, ["0", "openbao-raft-carry", "1"]);
   });
 
-  it("starts a server that a killed run has left stopped, once the Job has looked at its volume (F1, F68)", async () => {
+  it("starts a server that a killed run has left stopped, after the copy Job has checked its volume (F1, F68)", async () => {
     const left = (await flipped().done("carry")).statefulSet(0, "rev-2").noPod();
     const { fixture, acts } = scaled(jobsEnd(left, 0, { entries: 6 }));
     assert.equal((await fixture.run(roll)).result, "done");
     assert.deepEqual(acts, ["0", "openbao-raft-carry", "1"]);
   });
 
-  it("starts none that was left stopped where the volume was not prepared (F40)", async () => {
+  it("does not start a stopped server whose volume no earlier step has prepared (F40)", async () => {
     const { fixture, acts } = scaled(flipped().statefulSet(0, "rev-2").noPod());
     await assert.rejects(fixture.run(roll), /waited .* for pod openbao-0/);
     assert.deepEqual(acts, []);
   });
 
-  it("starts a server that was left stopped on the volume that set-aside has emptied (F1)", async () => {
+  it("starts a server that was left stopped on the volume that step set-aside has emptied (F1)", async () => {
     const left = (await flipped().done("set-aside")).statefulSet(0, "rev-2").noPod();
     const { fixture, acts } = scaled(left, (one) => one.onRaft({ initialized: false, sealed: true }));
     assert.equal((await runPhases(roll, fixture.on("restore"))).result, "done");
     assert.deepEqual(acts, ["1"]);
   });
 
-  it("leaves a server to the later step that stopped it, though it runs again itself: a newer program does that (F1)", async () => {
+  it("does not start a server that a later step has stopped, when a newer release runs the step again (F1)", async () => {
     const left = (await (await flipped().done("set-aside")).done("roll")).statefulSet(0, "rev-2").noPod();
     assert.equal((await runPhases(roll, left.on("restore"))).result, "already-done");
   });
 
-  it("replaces a pod of the old revision that is on Raft already, that one by its uid: its template is not the one that was looked at", async () => {
+  it("deletes a pod of the old revision that is already on Raft, with its uid as a precondition", async () => {
     const fixture = flipped().onRaft();
     const removed = remakes(fixture, () => undefined);
     const { result, observed } = await fixture.run(roll);
@@ -114,7 +114,7 @@ describe("step roll, since updateStrategy OnDelete replaces no pod (hazards I4, 
     assert.deepEqual(observed, { storageType: "raft", revision: "rev-2", node: "node-1" });
   });
 
-  it("is not done while openbao-0 serves from file storage, whatever its revision says", async () => {
+  it("fails if openbao-0 still runs on file storage after its restart, whatever its revision is", async () => {
     const { fixture } = scaled(jobsEnd(flipped(), 0, { entries: 5 }), () => undefined);
     await assert.rejects(fixture.run(roll), {
       name: "Refused",
@@ -122,7 +122,7 @@ describe("step roll, since updateStrategy OnDelete replaces no pod (hazards I4, 
     });
   });
 
-  it("replaces a pod whose server ended again and again: it would start only minutes later (F24)", async () => {
+  it("replaces a pod in CrashLoopBackOff, which would otherwise restart only minutes later (F24)", async () => {
     const fixture = silent(flipped().pod0("rev-2"));
     const pod = POD;
     const waiting = (name: string, reason: string) => ({ name, state: { waiting: { reason } } });
@@ -142,10 +142,10 @@ describe("step roll, since updateStrategy OnDelete replaces no pod (hazards I4, 
 });
 
 describe("step roll refuses before it writes", () => {
-  it("roll: the Raft store is empty and is never initialised over the data (hazards I2, F56)", () =>
+  it("if the Raft store is empty although the data should have been copied (hazards I2, F56)", () =>
     refusesToAct(roll, new StepFixture("roll").onRaft({ initialized: false, sealed: true }), "I2"));
 
-  it("roll: an empty store that nobody prepared is never waited for (I2)", () =>
+  it("if a restore finds an empty Raft store that step set-aside has not prepared (I2)", () =>
     refusesToAct(
       roll,
       new StepFixture("roll").onRaft({ initialized: false, sealed: true }),
@@ -153,7 +153,7 @@ describe("step roll refuses before it writes", () => {
       "restore",
     ));
 
-  it("roll: an empty store on a path that keeps its data (I2)", async () =>
+  it("if the Raft store is empty with carry=none, even after step set-aside (I2)", async () =>
     refusesToAct(
       roll,
       await new StepFixture("roll").onRaft({ initialized: false, sealed: true }).done("set-aside"),
@@ -162,8 +162,8 @@ describe("step roll refuses before it writes", () => {
     ));
 });
 
-describe("a StatefulSet that somebody has scaled down", () => {
-  it("is not scaled down by step roll, for an openbao-0 that is silent: that would cost the quorum (F1)", async () => {
+describe("step roll, when it runs again after it was done,", () => {
+  it("does not scale three servers down because openbao-0 gives no answer, which would cost the quorum (F1)", async () => {
     const fixture = jobsEnd(new StepFixture("roll").release(RAFT_VALUES, true), 26, {});
     fixture.statefulSet(3, "rev-2").pod0("rev-1");
     for (const step of ["carry", "roll", "follower-2"]) await fixture.done(step);
@@ -173,7 +173,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
     assert.deepEqual(counts, []);
   });
 
-  it("to one, and has mended its template for a follower: step roll does not restart the only server (F42)", async () => {
+  it("does not restart the only server after somebody scaled to one replica and changed the pod template (F42)", async () => {
     const fixture = pausedOnRaft("roll").statefulSet(1, "rev-2");
     assert.equal((await roll.observe((await fixture.done("roll")).context)).state, "done");
   });

@@ -10,24 +10,24 @@ function peer(ordinal: number, address = `openbao-${ordinal}.openbao-internal:82
 }
 
 describe("step unseal refuses before it writes", () => {
-  it("unseal: the store is empty (hazard I2)", () =>
+  it("if the Raft store is empty (hazard I2)", () =>
     refusesToAct(unseal, new StepFixture("unseal-0").onRaft({ initialized: false, sealed: true }), "I2"));
 
-  it("unseal: the server still runs on file storage (hazard I2)", () =>
+  it("if the server still runs on file storage (hazard I2)", () =>
     refusesToAct(unseal, new StepFixture("unseal-0"), "I2"));
 });
 
-describe("Raft nodes with random ids, by the chart's default setNodeId: false (I15)", () => {
+describe("step unseal, with the random node ids of the chart's default setNodeId: false (I15),", () => {
   const restored = async (address?: string) => {
     const fixture = await pausedOnRaft("unseal-0").done("restore");
     fixture.servers["openbao-0"]!.peers = [peer(0, address)];
     return runPhases(unseal, fixture.on("restore"));
   };
 
-  it("the first node of a restored store is known by it, too", async () =>
+  it("accepts the first node of a restored store", async () =>
     assert.equal((await restored()).result, "done"));
 
-  it("one that followers cannot reach is refused", async () =>
+  it("refuses a first node whose Raft address the followers cannot reach", async () =>
     assert.rejects(restored("10.0.0.7:8201"), /at 10\.0\.0\.7:8201, expected one at openbao-0\..*\[I15\]/));
 });
 
@@ -37,9 +37,9 @@ describe("a store whose cluster id differs from that of the source (F97)", () =>
     return fixture.done("init");
   };
 
-  it("is refused after the data was copied", async () =>
+  it("is refused by step unseal after the data was copied", async () =>
     refuses((await otherStore()).run(unseal), "F97", /but was of-the-source before the migration/));
 
-  it("is expected after a reseed", async () =>
+  it("is accepted by step unseal after a reseed", async () =>
     assert.equal((await runPhases(unseal, (await otherStore()).on("reseed"))).result, "done"));
 });

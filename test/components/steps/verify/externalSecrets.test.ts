@@ -20,7 +20,10 @@ function status(refreshTime: string, ready = "True", syncedResourceVersion = "1-
   return { refreshTime, syncedResourceVersion, conditions: [{ type: "Ready", status: ready, reason }] };
 }
 
-/** A world whose operator answers the annotation by `after` (undefined: there is no operator). */
+/**
+ * A cluster whose operator answers the annotation with the status `after`. With undefined, there is no
+ * operator.
+ */
 function fixture(after: Status | undefined, version = "v1") {
   const { kube, context } = new StepFixture("external-secrets");
   const path = `/apis/external-secrets.io/${version}/namespaces/apps/externalsecrets/db`;
@@ -40,7 +43,7 @@ describe("step external-secrets (hazards I7, I9)", () => {
   simulateTime();
 
   for (const version of ["v1", "v1beta1"]) {
-    it(`forces a read and waits for it, where ${version} is served`, async () => {
+    it(`forces a sync of the ExternalSecret and waits for it, with API version ${version}`, async () => {
       const { kube, path, ctx } = fixture(status("2026-11-24T09:05:00Z"), version);
       const { observed } = await runPhases(externalSecrets, ctx);
       assert.deepEqual(observed, { refreshed: ["apps/db"] });
@@ -50,18 +53,18 @@ describe("step external-secrets (hazards I7, I9)", () => {
     });
   }
 
-  it("takes a read within the same second for a new one by syncedResourceVersion", async () => {
+  it("recognises a new sync within the same second by its syncedResourceVersion", async () => {
     await runPhases(externalSecrets, fixture(status(OLD)).ctx);
   });
 
-  it("goes by refreshTime where the operator gives no syncedResourceVersion", async () => {
+  it("recognises a new sync by refreshTime if the operator sets no syncedResourceVersion", async () => {
     const { refreshTime, conditions } = status("2026-11-24T09:05:00Z");
     await runPhases(externalSecrets, fixture({ refreshTime: refreshTime!, conditions: conditions! }).ctx);
     const same = fixture({ refreshTime: OLD, conditions: conditions! });
     await assert.rejects(runPhases(externalSecrets, same.ctx), /waited 0\.3 s/);
   });
 
-  it("changes nothing but the annotation", async () => {
+  it("changes nothing but the force-sync annotation", async () => {
     const { kube, path, ctx } = fixture(status("2026-11-24T09:05:00Z"));
     await runPhases(externalSecrets, ctx);
     const writes = kube.writes.filter((write) => write.path === path);
@@ -75,22 +78,22 @@ describe("step external-secrets (hazards I7, I9)", () => {
 
   for (const [title, after, seen] of [
     ["there is no operator", undefined, /Ready True \(SecretSynced\), refreshTime 2026-11-24T09:00:00Z/],
-    ["the read failed", status("2026-11-24T09:05:00Z", "False"), /Ready False \(SecretSyncedError\)/],
-    ["an older read is shown", status("2026-11-24T08:00:00Z"), /refreshTime 2026-11-24T08:00:00Z/],
+    ["the sync failed", status("2026-11-24T09:05:00Z", "False"), /Ready False \(SecretSyncedError\)/],
+    ["the status shows an older sync", status("2026-11-24T08:00:00Z"), /refreshTime 2026-11-24T08:00:00Z/],
     [
-      "a read of before the annotation comes in",
+      "only a sync that began before the annotation completes",
       status("2026-11-24T09:05:00Z", "True", "1-a"),
       /refreshTime 2026-11-24T09:05:00Z/,
     ],
   ] as const) {
-    it(`waits in bounds and says what it saw when ${title}`, async () => {
+    it(`times out and reports the ExternalSecret's status if ${title}`, async () => {
       const error = await rejection(runPhases(externalSecrets, fixture(after).ctx));
       assert.match(error.message, /waited 0\.3 s for ExternalSecret apps\/db to be Ready after a new sync/);
       assert.match(error.message, seen);
     });
   }
 
-  it("says so of one that its operator reads only once", async () => {
+  it("says in its timeout error if the ExternalSecret is configured to sync only once", async () => {
     for (const [spec, once] of [
       [{ refreshPolicy: "CreatedOnce", refreshInterval: "1h" }, true],
       [{ refreshInterval: "0s" }, true],
@@ -104,7 +107,7 @@ describe("step external-secrets (hazards I7, I9)", () => {
     }
   });
 
-  it("refuses a sample that is not there, before it touches the others", async () => {
+  it("refuses if a configured ExternalSecret does not exist, before it changes the others", async () => {
     const { kube, ctx } = fixture(status("2026-11-24T09:05:00Z"));
     const input = { ...ctx.input, externalSecrets: [SAMPLE, { namespace: "apps", name: "gone" }] };
     await assert.rejects(runPhases(externalSecrets, { ...ctx, input }), {
@@ -114,7 +117,7 @@ describe("step external-secrets (hazards I7, I9)", () => {
     assert.deepEqual(kube.writes, []);
   });
 
-  it("is done once each sample of the config was read, and not for a new one", async () => {
+  it("is done once every configured ExternalSecret has synced, and runs again if another is added to the config", async () => {
     const { kube, ctx } = fixture(status("2026-11-24T09:05:00Z"));
     await runPhases(externalSecrets, ctx);
     assert.equal((await runPhases(externalSecrets, ctx)).result, "already-done");

@@ -12,7 +12,7 @@ import { simulateTime } from "../../../support/simulatedTime";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 
-/** Three nodes under openbao-1; each step-down is followed by an election that the next of `winners` wins. */
+/** Three nodes that openbao-1 leads. After each step-down, the next of `winners` wins the election. */
 function cluster(...winners: string[]) {
   const fixture = new StepFixture("failover-drill").statefulSet(3).rendered("raft");
   const { servers, context } = fixture;
@@ -33,7 +33,7 @@ function cluster(...winners: string[]) {
 describe("the failover drill (F70)", () => {
   simulateTime();
 
-  it("ends when another node leads", async () => {
+  it("asks the leader to step down, and ends when another node leads", async () => {
     const { context, asked } = cluster("openbao-2");
     const drill = await failoverDrill.act(context);
     assert.deepEqual(asked, ["openbao-1"]);
@@ -75,7 +75,7 @@ describe("the failover drill (F70)", () => {
     assert.deepEqual(kube.peek<V1Service>(service)?.spec?.selector, SERVER_LABELS);
   });
 
-  it("asks again when the same node is elected again, as after a run that was killed in the drill", async () => {
+  it("repeats the step-down if the same node is elected again", async () => {
     const { context, asked } = cluster("openbao-1", "openbao-0");
     const drill = await failoverDrill.act(context);
     assert.deepEqual(asked, ["openbao-1", "openbao-1"]);
@@ -92,7 +92,7 @@ describe("the failover drill (F70)", () => {
     assert.equal(asked.length, 3);
   });
 
-  it("waits for a node that was restarted in the drill: sealed still, it is no second cluster (I28, F1)", async () => {
+  it("waits for a sealed node instead of counting it as a second cluster, but refuses a different cluster id (I28, F1)", async () => {
     const { context, servers } = cluster();
     const { seal } = servers["openbao-2"]!;
     servers["openbao-2"]!.seal = { ...seal, sealed: true, cluster_id: undefined };
@@ -106,7 +106,7 @@ describe("the failover drill (F70)", () => {
     await assert.rejects(Promise.resolve(failoverDrill.verify(context, {})), /2 cluster ids .*\[I28\]/);
   });
 
-  it("names a leader that started to serve twice, and how to restart it: it never steps down", async () => {
+  it("advises deleting the pod of a leader whose log shows two unseals, because such a leader never steps down", async () => {
     const { context, kube } = cluster();
     const start = "core: vault is unsealed\n";
     kube.answer("text", "/api/v1/namespaces/openbao/pods/openbao-1/log", () => start + start);
@@ -115,10 +115,10 @@ describe("the failover drill (F70)", () => {
   });
 });
 
-describe("an election that is under way", () => {
+describe("a leader election that is in progress before the failover drill", () => {
   simulateTime();
 
-  it("is waited for: a moment without an active node is no refusal (I28)", async () => {
+  it("is waited for, so a moment without an active node causes no refusal (I28)", async () => {
     const fixture = new StepFixture("failover-drill").onRaft();
     const server = fixture.servers["openbao-0"]!;
     server.isLeader = false;
@@ -127,17 +127,17 @@ describe("an election that is under way", () => {
     assert.deepEqual(seen, { state: "todo", observed: { leader: "openbao-0" } });
   });
 
-  it("is not waited for beyond the bound", async () => {
+  it("is not waited for beyond the time limit", async () => {
     const { context } = new StepFixture("failover-drill");
     const input = { ...context.input, podTimeoutSeconds: 0 };
     assert.equal(await leaderAfterElection({ ...context, input }, ["openbao-0"]), undefined);
   });
 });
 
-describe("a move that ends with one node", () => {
+describe("a migration that ends with one node", () => {
   simulateTime();
 
-  it("tries no failover: nobody could take over", async () => {
+  it("skips the failover drill, because no other node could take over", async () => {
     const one = oneNode("failover-drill");
     const { observed } = await one.run({ ...failoverDrill, needsPause: false });
     assert.equal(observed["voters"], 1);

@@ -65,10 +65,10 @@ function cluster(leader: string, input: Input = {}, setting = "disable_standby_r
   return { context: { ...context, bao }, events, run, isNarrowed };
 }
 
-describe("a change of leader that the program plans", () => {
+describe("a planned change of leader", () => {
   simulateTime();
 
-  it("comes after the standbys' clients have had to connect to the leader", async () => {
+  it("comes after both standbys were restarted, which moves their clients to the leader", async () => {
     const { events, run, isNarrowed } = cluster("openbao-0");
     await run(failoverDrill);
     assert.deepEqual(events, ["restart openbao-1", "restart openbao-2", "step-down openbao-0"]);
@@ -83,13 +83,13 @@ describe("a change of leader that the program plans", () => {
       assert.deepEqual(events.slice(2), [`step-down ${leader}`, `restart ${leader}`]);
     });
 
-  it("costs the key holders no unseal round", async () => {
+  it("restarts no standby if key holders would have to unseal it", async () => {
     const { events, run } = cluster("openbao-0", { unseal: "people" });
     await run(failoverDrill);
     assert.deepEqual(events, ["step-down openbao-0"]);
   });
 
-  it("adds no restart to a migration that an earlier release took past the cutover", async () => {
+  it("restarts no standby in a migration that an earlier release took past the cutover, unless standbyReads is set", async () => {
     const [earlier, chosen] = [
       cluster("openbao-0", {}, ""),
       cluster("openbao-0", { standbyReads: true }, ""),
@@ -98,7 +98,7 @@ describe("a change of leader that the program plans", () => {
     assert.deepEqual([earlier.events, chosen.events.length], [["step-down openbao-0"], 3]);
   });
 
-  it("finds no client on a standby in a rolling restart", async () => {
+  it("comes after the standbys' restarts and before the leader's restart in a rolling restart", async () => {
     const { context, events } = cluster("openbao-0");
     await rollingRestart(context, () =>
       NAMES.filter((pod) => !events.some((one) => one.startsWith(`restart ${pod}`))),
@@ -116,7 +116,7 @@ describe("a change of leader that the program plans", () => {
     ["act", "people", "FAIL"],
     ["done", "secret", "FAIL"],
   ] as const)
-    it(`leaves a sealed standby to the step only if that was interrupted and unseals it: ${kind}, ${unseal}`, async () => {
+    it(`lets the gate ignore a sealed standby only if the failover drill was interrupted and has the key: ${kind}, ${unseal}`, async () => {
       const fixture = withJournal(sealed(raftFixtureAfter("replicas"), "openbao-1"), [
         ...UNTIL_UNSEAL,
         ...["unseal-0", "follower-2", "apply-replicas", "passed-replicas"].map((id) => [id, "done"] as const),

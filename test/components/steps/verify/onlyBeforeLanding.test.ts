@@ -5,14 +5,14 @@ import { pausedOnRaft } from "../../../support/fixtures/stepContext";
 
 describe("a step of stage verify that release 0.1.0 did not have", () => {
   for (const step of [restartNodes, compareRestarted]) {
-    it(`${step.id} is still to do before stage land`, async () => {
+    it(`is still to be done before stage land, even if stage verify has passed: ${step.id}`, async () => {
       const fixture = pausedOnRaft(step.id);
       await fixture.done("passed-verify");
       assert.equal((await step.observe(fixture.context)).state, "todo");
     });
 
     for (const kind of ["act", "done"] as const)
-      it(`${step.id} is left out once step resume has the journal entry "${kind}"`, async () => {
+      it(`is skipped once step resume has the journal entry "${kind}": ${step.id}`, async () => {
         const fixture = pausedOnRaft(step.id);
         await fixture.wrote("resume", kind);
         assert.equal((await step.observe(fixture.context)).state, "done");

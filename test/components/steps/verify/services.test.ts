@@ -25,20 +25,22 @@ describe("step services (I34)", () => {
     return services.act({ ...context, bao });
   };
 
-  it("asks again when a node has not found the new active one yet", () => lookup([503, 200]));
+  it("retries a read that a node answers with HTTP 503, as it does before it has found the new active node", () =>
+    lookup([503, 200]));
 
-  it("fails on a node that answers no audited read", async () =>
+  it("fails, and suspects a full audit volume, if a node answers every audited read with HTTP 500", async () =>
     assert.rejects(lookup([]), /is an audit volume full\? \[I34\].*HTTP 500/));
 
-  it("reads the mounts with a token that may not look at itself (F27)", () => lookup([403], 200));
+  it("reads sys/mounts instead if the token may not look itself up (F27)", () => lookup([403], 200));
 
-  it("fails at once when the token is not known", async () => assert.rejects(lookup([403]), /HTTP 403/));
+  it("fails without a retry if the server does not know the token", async () =>
+    assert.rejects(lookup([403]), /HTTP 403/));
 });
 
-describe("the active Service after the drill (I34)", () => {
+describe("step services, when it checks the active Service (I34),", () => {
   const SLICES = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices";
 
-  it("has one endpoint in two IP families: a slice for each, with the same pod", async () => {
+  it("counts a pod once if it is in both an IPv4 and an IPv6 EndpointSlice", async () => {
     const { kube, context } = new StepFixture("services").onRaft();
     for (const family of ["ipv4", "ipv6"])
       kube.put(`${SLICES}/openbao-active-${family}`, {
@@ -48,7 +50,7 @@ describe("the active Service after the drill (I34)", () => {
     assert.deepEqual((await services.verify(context, {}))["endpoints"], ["openbao-1"]);
   });
 
-  it("is asked for by name when it is not there", async () => {
+  it("names the Service and its chart value if there is no EndpointSlice", async () => {
     const { kube, context } = new StepFixture("services").onRaft();
     kube.serve(SLICES);
     const input = { ...context.input, podTimeoutSeconds: 1 };
@@ -59,13 +61,15 @@ describe("the active Service after the drill (I34)", () => {
   });
 });
 
-describe("step services and the audit volumes", () => {
+describe("step services, when it tests the servers' volumes,", () => {
   const CLAIMS = [0, 1, 2].map((n) => `audit-openbao-${n}`);
   const CONFIG = `storage "raft" {}
 audit "file" "file/" { options { file_path = "/openbao/audit/${LOG}" } }
 audit "file" "out/" { options { file_path = "stdout" } }`;
 
-  /** Three nodes; the Job on each one's volume ends as said, or gets no place until its deadline. */
+  /**
+   * Three nodes. The Job on each node's volume ends as `ends` says; without an entry, it is never scheduled.
+   */
   function cluster(ends: readonly (readonly [exitCode: number, facts: object])[], accessModes?: string[]) {
     const fixture = new StepFixture("services").onRaft();
     const set = statefulSet(3) as unknown as V1StatefulSet;
@@ -95,7 +99,7 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
   const left = ({ kube }: StepFixture) => kube.list(JOBS);
   const well = [0, { logs: 1 }] as const;
 
-  it("tries each server's own, on its node, and says so in the journal (F35, F36)", async () => {
+  it("runs a Job on each server's node with its audit and data volumes, and records them in the journal (F35, F36)", async () => {
     const fixture = cluster([well, well, well]);
     const { observed } = await fixture.run(services);
     assert.deepEqual(observed["auditVolumes"], CLAIMS);
@@ -121,13 +125,17 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
 
   for (const [what, end, says] of [
     [
-      "is full",
+      "audit volume is full",
       [24, { freeKiB: 5 }],
       /audit-openbao-2 is full, .*Free up space on the volume, or enlarge it .*"freeKiB":5.*\[F35\]$/,
     ],
-    ["takes no file", [25, {}], /cannot create a file on the audit volume audit-openbao-2.*\[F36\]$/],
     [
-      "has a folder in the log's place",
+      "audit volume accepts no new file",
+      [25, {}],
+      /cannot create a file on the audit volume audit-openbao-2.*\[F36\]$/,
+    ],
+    [
+      "audit volume has a folder in place of the log",
       [26, { problem: "folder-in-place-of-log" }],
       /the server cannot open its log \(audit\.log\) on the audit volume audit-openbao-2.*If openbao-2 becomes the active node.*\[F36\]$/,
     ],
@@ -137,21 +145,21 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
       /^the data volume data-openbao-2 has less than 32 MiB left.*Enlarge its PersistentVolumeClaim, .*"freeKiB":5.*\[F34\]$/,
     ],
   ] as const)
-    it(`holds where a follower's ${what}, though each node answers, and leaves no Job (F35, F36)`, async () => {
+    it(`refuses, and leaves no Job behind, if a follower's ${what} (F35, F36)`, async () => {
       const fixture = cluster([well, well, end]);
       await assert.rejects(fixture.run(services), { name: "Refused", message: says });
       assert.equal(await fixture.context.journal.done("services"), undefined);
       assert.deepEqual([made(fixture).length, await left(fixture)], [3, []]);
     });
 
-  it("go untried where the cluster lets no such Job run: the stage goes on, and the journal says so", async () => {
+  it("continues if creating the Jobs is forbidden, and records that the volumes were not tested", async () => {
     const fixture = cluster([well, well, well]);
     fixture.kube.fail("create", JOBS, 403, "Forbidden");
     const { observed } = await fixture.run(services);
     assert.match(String(observed["auditVolumes"]), /^3 of 3 not tried: .*403/);
   });
 
-  it("go untried on a node that takes no more pods: the Job's deadline ends no stage (I41, F35)", async () => {
+  it("continues if one Job is never scheduled before its deadline, and records that its volume was not tested (I41, F35)", async () => {
     const { observed } = await runPhases(services, cluster([well, well]).context);
     assert.match(
       String(observed["auditVolumes"]),
@@ -159,26 +167,26 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
     );
   });
 
-  it("stop the run while the API server is away: that is no answer (F12)", async () => {
+  it("fails if the API server answers the creation of a Job with HTTP 500 (F12)", async () => {
     const fixture = cluster([well, well, well]);
     fixture.kube.fail("create", JOBS, 500, "InternalError");
     await assert.rejects(fixture.run(services), /500/);
   });
 
-  it("names each of several at once (F35, F36)", () =>
+  it("names all faulty audit volumes in one error (F35, F36)", () =>
     assert.rejects(
       runPhases(services, cluster([[26, {}], well, [24, {}]]).context),
       /audit-openbao-0: .*\[F36\]; .*audit-openbao-2 .*\[F35\]$/,
     ));
 
-  it("are none without a claim template: no Job runs, and the journal says so", async () => {
+  it("runs no Job if the StatefulSet has no claim template, and records that there are no audit volumes", async () => {
     const fixture = cluster([]);
     fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates: [] } });
     const { observed } = await fixture.run(services);
     assert.deepEqual([observed["auditVolumes"], made(fixture)], ["none", []]);
   });
 
-  it("are tried for room where there is none for the audit log (F34)", async () => {
+  it("still tests the data volumes for free space if there are no audit volumes (F34)", async () => {
     const fixture = cluster([well, well, well]);
     const volumeClaimTemplates = [{ metadata: { name: "data" } }];
     fixture.kube.patch(STATEFUL_SET, { spec: { volumeClaimTemplates } });
@@ -189,7 +197,7 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
     assert.equal(fileOfJob(made(fixture)[0], "logs"), undefined);
   });
 
-  it("are not waited for where no Job can mount them beside the server, and that is said (F35)", async () => {
+  it("skips ReadWriteOncePod volumes, which no Job can mount, and prints a command to check them by hand (F35)", async () => {
     const fixture = cluster([], ["ReadWriteOncePod"]);
     const lines: string[] = [];
     const context = { ...fixture.context, log: logTo(lines) };
@@ -201,7 +209,7 @@ audit "file" "out/" { options { file_path = "stdout" } }`;
     );
   });
 
-  it("have the logs that lie on them, wherever the server mounts them", () => {
+  it("finds the audit logs that are on the audit volume, wherever the server mounts it", () => {
     const mounted = (mountPath: string) =>
       ({
         spec: {

@@ -14,7 +14,10 @@ import { oneNode, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
 
-/** Name -> content; a name that begins with "auth/" is a setting, any other a secret. */
+/**
+ * Builds an inventory from names and contents. A name that begins with "auth/" is a setting, any other a
+ * secret.
+ */
 function inventory(content: Record<string, string>): Inventory {
   const entries = Object.entries(content).map(([name, digest]) => ({
     id: name,
@@ -27,7 +30,7 @@ function inventory(content: Record<string, string>): Inventory {
   return { entries, counts, keyId: "k", takenAt: "", notCompared: [], vanished: 0 } as unknown as Inventory;
 }
 
-describe("the drill's comparison (hazard F28)", () => {
+describe("the snapshot drill's comparison of the restored copy with the live server (hazard F28)", () => {
   const LIVE = { "kv/a": "1", "kv/b": "1", "auth/c": "1" };
   const compared = (copy: Record<string, string>, after: Record<string, string> = LIVE) =>
     compareCopy(
@@ -36,25 +39,25 @@ describe("the drill's comparison (hazard F28)", () => {
       { volatile: [] },
     );
 
-  it("counts what is equal", async () =>
+  it("counts the items that are equal", async () =>
     assert.deepEqual(await compared(LIVE), { equal: 3, notCompared: 0, lost: 0 }));
   it("refuses a secret with another value", () =>
     refuses(compared({ ...LIVE, "kv/a": "2" }), "F23", /1 item /));
   it("refuses a missing secret, and a missing setting", () =>
     refuses(compared({ "kv/a": "1" }), "F23", /2 items/));
 
-  it("does not hold against the snapshot what clients wrote or deleted meanwhile", async () =>
+  it("does not compare items that clients wrote or deleted during the drill", async () =>
     assert.deepEqual(await compared({ "kv/a": "2", "auth/c": "1" }, { "kv/a": "3", "auth/c": "1" }), {
       equal: 1,
       notCompared: 2,
       lost: 0,
     }));
 
-  it("only counts a setting that a shut-in server shows differently", async () =>
+  it("counts a setting that differs on the isolated test server as not compared, and does not refuse", async () =>
     assert.deepEqual(await compared({ ...LIVE, "auth/c": "2" }), { equal: 2, notCompared: 1, lost: 0 }));
 });
 
-describe("the drill's comparison on a server that is in use", () => {
+describe("the snapshot drill's comparison with a server that is in use", () => {
   const secret = (created?: string): Inventory => {
     const one = inventory({ "kv/a": "1" });
     return { ...one, entries: one.entries.map((entry) => ({ ...entry, created })) };
@@ -66,12 +69,12 @@ describe("the drill's comparison on a server that is in use", () => {
       { volatile: [], inUse: true },
     );
 
-  it("accepts a secret that a client may have deleted and written again around the snapshot", async () => {
+  it("accepts a missing secret that a client may have deleted and written again around the time of the snapshot", async () => {
     assert.equal((await missingFromCopy(secret(), secret())).lost, 0);
     assert.equal((await missingFromCopy(secret("monday"), secret("friday"))).lost, 0);
   });
 
-  it("refuses a secret that has existed all the time", () =>
+  it("refuses a missing secret that has existed on the live server all the time", () =>
     refuses(missingFromCopy(secret("monday"), secret("monday")), "F23", /1 item /));
 
   it("refuses an altered secret", () =>
@@ -89,23 +92,23 @@ describe("the drill's comparison on a server that is in use", () => {
   });
 });
 
-describe("a snapshot is refused with nothing written", () => {
+describe("saving a snapshot is refused, and no file is written,", () => {
   const folder = tempFolder("drill");
   const saved = (fixture: StepFixture) =>
     saveVerifiedSnapshot(fixture.with({ snapshotFile: join(folder, "a.snap") }));
   afterEach(() => assert.deepEqual(readdirSync(folder), []));
 
-  it("of file storage (hazard H2)", () =>
+  it("if the server is on file storage (hazard H2)", () =>
     refuses(saved(new StepFixture("snapshot-drill")), "H2", /backup\.file/));
 
-  it("for a token without the right (hazard F27)", () => {
+  it("if the token may not read sys/storage/raft/snapshot (hazard F27)", () => {
     const fixture = oneNode("snapshot-drill");
     fixture.servers["openbao-0"]!.capabilities = { "sys/storage/raft/snapshot": ["deny"] };
     return refuses(saved(fixture), "F27", /path "sys\/storage\/raft\/snapshot"/);
   });
 });
 
-describe("the drill with another image (F71)", () => {
+describe("the snapshot drill with another OpenBao image (F71)", () => {
   const mount = (path: string, type: string) => ({ path, namespace: "", type, storage: "", isQuiet: true });
   const MOUNTS = [mount("shop/", "kv"), mount("team a/auth/people/", "ldap")];
   const server = (deadPath: string) => ({
@@ -115,7 +118,7 @@ describe("the drill with another image (F71)", () => {
       Promise.resolve(path === deadPath ? OPENBAO_2_7.mountWithoutPlugin : { status: 200, body: {} }),
   });
 
-  it("names each mount that does not come up, with its namespace and type", async () => {
+  it("names each mount that fails to start, with its namespace and type", async () => {
     const dead = await deadMounts(server("/v1/team%20a/auth/people/?help=1"), "token", MOUNTS);
     assert.throws(
       () => refuseDeadMounts(dead),
@@ -123,10 +126,10 @@ describe("the drill with another image (F71)", () => {
     );
   });
 
-  it("finds none on a server that has all plugins", async () =>
+  it("finds no failed mount on a server that has all plugins", async () =>
     assert.deepEqual(await deadMounts(server(""), "token", MOUNTS), []));
 
-  it("runs that image, also where the Jobs have an image of their own", () => {
+  it("runs the test server from that image, even if jobImage is set", () => {
     const set = {
       spec: { selector: {}, template: { spec: { containers: [{ name: "openbao", image: "bao:2.6.2" }] } } },
     };
