@@ -10,16 +10,16 @@ const CAUSES = [
   [/its image does not support the seal.*only as plugins/, OPENBAO_2_7.removedSealLog, "Error"],
 ] as const;
 
-describe("a server that crashes for a reason of its own", () => {
+describe("the diagnosis of a crashing server", () => {
   for (const [cause, log, reason] of CAUSES) {
-    it(`has that cause named although a harmless change is pending: ${cause.source}`, async () => {
+    it(`names the cause of the crash although a harmless change is pending: ${cause.source}`, async () => {
       const fixture = outdated(crashing(updated(helmFixture(), OLD, ["2.6.2", "file"]), log, reason));
       const { text } = await shown(fixture);
       assert.match(text, cause);
       assert.match(text, /If they fix this, replace the pod/);
     });
 
-    it(`has that cause named, and keeps its pod, while OpenBao 2.7 is pending: ${cause.source}`, async () => {
+    it(`names the cause, and advises a Helm rollback instead of a new pod, while OpenBao 2.7 is pending: ${cause.source}`, async () => {
       const fixture = outdated(crashing(updated(helmFixture(), OLD, NEW_ON_FILES), log, reason));
       const { text, commands } = await shown(fixture);
       assert.match(text, cause);

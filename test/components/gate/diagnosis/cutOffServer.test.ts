@@ -10,37 +10,40 @@ function unsealed(hasLeader: boolean): GateFixture {
   return cluster.fixture;
 }
 
-describe("servers that cannot reach each other", () => {
+describe("the diagnosis of servers that cannot reach each other", () => {
   for (const hasLeader of [true, false])
     for (const [log, says] of [
       [LOGS.withoutDns, /openbao-0 cannot resolve the name of openbao-1.*port 53/],
       [LOGS.withoutPeers, /openbao-0 cannot connect to openbao-1.*ports 8200 and 8201/],
       [LOGS.withTakenPort, /another listener has taken the cluster port 8201 of openbao-0/],
     ] as const)
-      it(`are named ${hasLeader ? "with" : "without"} a leader: ${says.source}`, async () => {
+      it(`names the cause from the log of a cluster ${hasLeader ? "with" : "without"} a leader: ${says.source}`, async () => {
         const { state, served, text } = await screenOf(withLog(unsealed(hasLeader), 0, log));
         assert.deepEqual([state, served], ["cut-off", hasLeader]);
         assert.match(text, says);
         if (hasLeader) assert.match(text, /2 of 3 servers are working, so NO more server may fail/);
       });
 
-  it("leave the check of the first server alone while clients are served", async () => {
+  it("lets the check source-unsealed pass while clients are served", async () => {
     assert.equal(await firstServerCheck(withLog(unsealed(true), 2, LOGS.withTakenPort)), "PASS");
   });
 
   for (const [title, log] of [
-    ["the server has heard from a leader since", LOGS.withoutDns + LOGS.foundLeader],
+    ["the server has heard from a leader since it logged the error", LOGS.withoutDns + LOGS.foundLeader],
     [
-      "the taken port is not the advertised one",
+      "the port that is already in use is not the advertised cluster port",
       LOGS.withTakenPort.replace("internal:8201", "internal:8202"),
     ],
-    ["another of its own listeners serves that port", LOGS.withTakenPort.replace("[::]:8202", "[::]:8201")],
+    [
+      "another listener of the same server serves the port that is already in use",
+      LOGS.withTakenPort.replace("[::]:8202", "[::]:8201"),
+    ],
   ] as const)
-    it(`are not assumed if ${title}`, async () => {
+    it(`reports the cluster as available if ${title}`, async () => {
       assert.equal((await screenOf(withLog(unsealed(true), 0, log))).state, "available");
     });
 
-  it("are not assumed if the other server is sealed", async () => {
+  it("reports a missing leader, and no network fault, if the unreachable servers are sealed", async () => {
     const { fixture } = threeVoters().setSealed(1, true).setSealed(2, true);
     assert.equal((await screenOf(withLog(fixture, 0, LOGS.withoutPeers))).state, "no-leader");
   });

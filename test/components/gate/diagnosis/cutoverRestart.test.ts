@@ -25,9 +25,9 @@ const SAYS = {
   serving: /OpenBao is available\..* no run has recorded that/,
 };
 
-describe("a cutover that goes on while no run watches", () => {
+describe("a cutover whose run died during the server's restart", () => {
   for (const state of UNWATCHED) {
-    it(`${state}: the status says so, and how to continue or go back`, async () => {
+    it(`is shown by the status as interrupted, with how to continue or roll back (pod: ${state})`, async () => {
       const { screen, phase, clients, diagnosis } = await statusIn(unwatchedCutover(state));
       assert.deepEqual(
         [phase, clients.served, diagnosis.state],
@@ -38,25 +38,25 @@ describe("a cutover that goes on while no run watches", () => {
       assert.doesNotMatch(screen, /Pending|delete pod/);
     });
 
-    it(`${state}: the gate lets the stage and a rollback run`, async () => {
+    it(`can be continued or rolled back without the gate blocking (pod: ${state})`, async () => {
       for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }, { rollback: true }]) {
         const { report } = await unwatchedCutover(state).gate(configOf(values));
         assert.equal(blocks(report), false, formatReport(report));
       }
     });
 
-    it(`${state}: a rollback that discards writes warns, because an earlier pod may have served`, async () => {
+    it(`gets a warning for a rollback that discards writes, because an earlier pod may have served (pod: ${state})`, async () => {
       const row = await gateRow(unwatchedCutover(state), "rollback-loss", { rollback: true });
       assert.equal(row.outcome, "WARN");
     });
   }
 
-  it("promises no start once a step has scaled the server down", async () => {
+  it("is diagnosed as a stopped server if the StatefulSet is scaled to 0", async () => {
     const fixture = unwatchedCutover("missing").patch(STATEFUL_SET, { spec: { replicas: 0 } });
     assert.equal((await statusIn(fixture)).diagnosis.cause, "the server is stopped");
   });
 
-  it("promises no start if the next pod would not copy, or is refused", async () => {
+  it("is not said to finish without a run if the next pod would not copy the data, or cannot be created", async () => {
     const template = { spec: { initContainers: null } };
     const reverted = unwatchedCutover("missing").patch(STATEFUL_SET, { spec: { template } });
     const involvedObject = { kind: "StatefulSet", name: "openbao" };
@@ -69,7 +69,7 @@ describe("a cutover that goes on while no run watches", () => {
       assert.doesNotMatch((await statusIn(fixture)).screen, /needs no run/);
   });
 
-  it("advises no unseal once a rollback has begun to stop the server", async () => {
+  it("gets no advice to unseal once a rollback has begun to stop the server", async () => {
     const fixture = withJournal(unwatchedCutover("sealed"), [
       ...UNTIL_RESTART,
       ["rollback-begin", "act", { way: "keep-writes" }],
@@ -78,14 +78,14 @@ describe("a cutover that goes on while no run watches", () => {
     assert.doesNotMatch((await statusIn(fixture)).screen, /run unseal|operator unseal/);
   });
 
-  it("lets the first operator continue to a later stage while the server is down", async () => {
+  it("can be continued with stage verify while the pod is missing or sealed", async () => {
     for (const state of ["missing", "sealed"] as const) {
       const { report } = await unwatchedCutover(state).gate(configOf({ stage: "verify" }));
       assert.equal(blocks(report), false, formatReport(report));
     }
   });
 
-  it("shows how to unseal before the Lease of a dead run has expired", async () => {
+  it("has a status that shows how to unseal, even before the dead run's Lease has expired", async () => {
     const fixture = unwatchedCutover("sealed");
     fixture.kube.put(LEASE, { spec: { holderIdentity: "ann@desk/7", renewTime: "2026-11-24T08:59:59Z" } });
     assert.match((await statusIn(fixture)).screen, /in progress.* If that run has died.* run unseal -- prod/);

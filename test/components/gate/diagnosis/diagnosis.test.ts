@@ -66,7 +66,7 @@ const CASES: readonly Case[] = [
     commands: [LOG, "pulumi config set --stack prod --plaintext openbao-migration:readTimeoutSeconds 120"],
   },
   {
-    title: "a certificate with only the Service's names",
+    title: "a certificate that has only the Service's names",
     plant: () =>
       silent(source(), wrongName("DNS:bao.example.org, DNS:openbao.openbao.svc, IP Address:127.0.0.1")),
     config: { tls: { caSecret: "ca" } },
@@ -119,7 +119,7 @@ const CASES: readonly Case[] = [
     commands: [LOG],
   },
   {
-    title: "old values that are pending after stage land, while another node than the first leads",
+    title: "old Helm values that are pending after stage land, while openbao-1 leads",
     plant() {
       const fixture = rendered(landed(), { storage: "file" });
       Object.assign(fixture.servers["openbao-0"]!, { health: 429, isLeader: false });
@@ -165,7 +165,7 @@ const CASES: readonly Case[] = [
     commands: REVERT,
   },
   {
-    title: "a crash loop after that update was reverted",
+    title: "a crash loop after an update to 2.7 was reverted",
     plant: () => outdated(crashing(source(), "unknown storage type file\n")),
     state: "crashing",
     served: false,
@@ -173,7 +173,7 @@ const CASES: readonly Case[] = [
     commands: [DELETE],
   },
   {
-    title: "a crash loop of an outdated pod whose store is not on the data claim",
+    title: "a crash loop of an outdated pod whose store is not on the data volume",
     plant: () =>
       outdated(crashing(source(), "boom\n")).patch(`${NS}/pods/openbao-0`, { spec: { volumes: [] } }),
     state: "crashing",
@@ -182,7 +182,7 @@ const CASES: readonly Case[] = [
     commands: [`${LOG} --previous`],
   },
   {
-    title: "a server that cannot reach the key of its seal",
+    title: "a server that cannot reach its auto-unseal key",
     plant: () =>
       crashing(source(), 'Error configuring seal "transit": refused, token s.abcdefghijklmnopqrstuvwx\n'),
     state: "crashing",
@@ -200,7 +200,7 @@ const CASES: readonly Case[] = [
   },
   ...["raft", "pebbledb"].flatMap((storage): Case[] => [
     {
-      title: `pending values for storage ${storage}`,
+      title: `pending Helm values that select storage ${storage}`,
       plant: () => outdated(source({ storage })),
       state: "breaks-on-restart",
       served: true,
@@ -259,7 +259,7 @@ const CASES: readonly Case[] = [
     commands: ["kubectl -n openbao scale statefulset openbao --replicas=1"],
   },
   {
-    title: "a landed cluster with two sealed nodes",
+    title: "a migrated cluster with two sealed nodes",
     plant: () => {
       const fixture = sealed(sealed(landed(), "openbao-1"), "openbao-2");
       Object.assign(fixture.servers["openbao-0"]!, { health: 429, isLeader: false });
@@ -280,7 +280,7 @@ const CASES: readonly Case[] = [
       commands: [DELETE],
     },
   ].map(({ storage, ...expected }): Case => ({
-    title: `a server that waits at the fence, while the values select storage ${storage}`,
+    title: `a server that is blocked by the fence file, while the Helm values select storage ${storage}`,
     plant() {
       const fixture = silent(rendered(landed(), { storage }), new Error("connection refused"));
       fixture.kube.drop(`${NS}/pods/openbao-1`).drop(`${NS}/pods/openbao-2`);
@@ -292,7 +292,7 @@ const CASES: readonly Case[] = [
     ...expected,
   })),
   {
-    title: "a landed cluster with one election after another",
+    title: "a migrated cluster whose leader keeps changing",
     plant: () => {
       const fixture = landed();
       for (const server of Object.values(fixture.servers))
@@ -307,7 +307,7 @@ const CASES: readonly Case[] = [
     commands: [],
   },
   {
-    title: "a landed cluster whose first node was started with the old values, which were reverted since",
+    title: "a migrated cluster whose first node still runs with old Helm values that have been reverted",
     plant: () => sealed(rendered(landed(), { storage: "raft" }), "openbao-0", { storage_type: "file" }),
     config: { delivery: "flux", stage: "land" },
     state: "old-values",
@@ -328,7 +328,7 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown>) {
 
 describe("the diagnosis", () => {
   for (const { title, plant, config = {}, state, served, says, commands } of CASES)
-    it(`is the only finding for ${title}, and status agrees`, async () => {
+    it(`is the gate's only finding, with the right remedy and the same in the status, for ${title}`, async () => {
       const fixture = plant();
       const report = await reportOf(fixture, config);
       const { diagnosis } = report;
@@ -357,7 +357,7 @@ describe("the diagnosis", () => {
     );
   });
 
-  it("names no Helm command to a user of Flux or of another tool", async () => {
+  it("advises no Helm command to a user of Flux or of an external tool", async () => {
     for (const delivery of ["flux", "external"]) {
       const { diagnosis } = await reportOf(rendered(standaloneFixture(), { storage: "raft" }), { delivery });
       const tools = commandsOf(diagnosis.remedy).map(({ tool }) => tool);
@@ -375,7 +375,7 @@ describe("the diagnosis", () => {
     assert.equal((await reportOf(fixture, {})).diagnosis.state, "available");
   });
 
-  it("says that the active Service has no endpoint, although the server answers", async () => {
+  it("says that the active Service has no endpoint, even if the server itself answers", async () => {
     const fixture = raftFixture().patch(
       "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices/openbao-active-x",
       { endpoints: [] },
@@ -384,7 +384,7 @@ describe("the diagnosis", () => {
     assert.match(diagnosis.evidence.join(), /^Service openbao-active has no endpoint/);
   });
 
-  it("names a follower that hangs after too early a restart, and lets stage replicas add it again", async () => {
+  it("names a follower that hangs because it was restarted too early, and does not block stage replicas", async () => {
     const fixture = raftFixture();
     fixture.servers["openbao-2"]!.failure = new NoAnswer("no answer");
     for (const server of Object.values(fixture.servers)) server.peers = server.peers!.slice(0, 2);
@@ -401,13 +401,13 @@ describe("the diagnosis", () => {
     );
   });
 
-  it("leaves a server that this program has stopped to the next run", async () => {
+  it("reports a server that the cutover has stopped as stopped, without a remedy or a fault", async () => {
     const fixture = withJournal(crashing(source(), "the guard ends each start\n"), UNTIL_STOP);
     const { diagnosis, unhealthy } = await reportOf(fixture, { stage: "cutover" });
     assert.deepEqual([diagnosis.state, diagnosis.remedy, unhealthy], ["stopped", [], undefined]);
   });
 
-  it("warns of the values for Raft that a cutover has left, and stops no run for them", async () => {
+  it("warns of Helm values for Raft that an interrupted cutover has left, advises repair, and does not block the run", async () => {
     const fixture = rendered(standaloneFixture(), { storage: "raft" });
     withJournal(fixture, [...UNTIL_BACKUP, ["pause", "done"], ["ask-raft-values", "act"]]);
     const { diagnosis, unhealthy } = await reportOf(fixture, { delivery: "external" });
@@ -415,7 +415,7 @@ describe("the diagnosis", () => {
     assert.match(JSON.stringify(diagnosis.remedy), /"repair"/);
   });
 
-  it("yields to another run, which may be restarting the server", async () => {
+  it("gives no advice to unseal while another run holds the Lease, because that run may be restarting the server", async () => {
     const fixture = sealed(source());
     const spec = { holderIdentity: "ci@runner/7-1", renewTime: NOW.toISOString(), leaseDurationSeconds: 30 };
     fixture.kube.put(LEASE, { spec });
@@ -424,13 +424,13 @@ describe("the diagnosis", () => {
     assert.doesNotMatch(text, /(?:operator|run) unseal/);
   });
 
-  it("takes the unseal method of a silent server from its config", async () => {
+  it("recognises auto-unseal from the server config if the server gives no answer", async () => {
     const fixture = silent(source({ more: STATIC_SEAL }));
     const { state, settings } = await reportOf(fixture, {});
     assert.equal(unsealMethodIn(state, settings), "itself");
   });
 
-  it("lets init choose a name that the certificate has", async () => {
+  it("lets the command init choose a TLS server name that the certificate contains", async () => {
     const fixture = silent(source(), wrongName("DNS:*.openbao-internal.openbao.svc"));
     const volumes = [{ name: "tls", secret: { secretName: "tls" } }];
     const text =
@@ -456,7 +456,7 @@ describe("the diagnosis", () => {
 });
 
 describe("a check that could not read its facts", () => {
-  it("prints neither its hazard nor its remedy, and is counted under the cause", async () => {
+  it("prints neither its hazard nor its remedy, and is listed under the read that failed", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/api/v1/nodes", 403);
     const report = await reportOf(fixture, { stage: "replicas", delivery: "flux" });
@@ -471,7 +471,7 @@ describe("a check that could not read its facts", () => {
   });
 
   for (const path of [STATEFUL_SET, `${NS}/pods`, `${NS}/secrets/openbao-unseal`])
-    it(`does not bring back the findings of a stage that has passed, when ${path} fails`, async () => {
+    it(`does not show the findings of a completed stage again when reading ${path} is forbidden`, async () => {
       const fixture = withJournal(rendered(raftFixture(), { storage: "raft" }), landedWith(3));
       fixture.kube.fail("get", path, 403);
       const report = await reportOf(fixture, { stage: "land", delivery: "flux" });
@@ -482,7 +482,7 @@ describe("a check that could not read its facts", () => {
       );
     });
 
-  it("does not ask for the permission to list Velero's Backups after another error", async () => {
+  it("does not ask for a permission if listing Velero's Backups fails with HTTP 500", async () => {
     const fixture = standaloneFixture();
     fixture.kube.fail("get", "/apis/velero.io/v1/backups", 500);
     const text = findingLines(await reportOf(fixture, { delivery: "flux" })).join("\n");

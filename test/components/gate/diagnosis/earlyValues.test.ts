@@ -19,13 +19,13 @@ describe("Helm values for Raft that are applied while the old server runs", () =
   for (const [when, entries] of [
     ["before the first stage", []],
     ["after stage backup", UNTIL_BACKUP],
-    ["after the pause", [...UNTIL_BACKUP, ["pause", "done"]]],
+    ["after step pause", [...UNTIL_BACKUP, ["pause", "done"]]],
     [
-      "before a step that refused to ask",
+      "after step ask-raft-values has refused to ask for them",
       [...UNTIL_BACKUP, ["pause", "done"], ["ask-raft-values", "refused"]],
     ],
   ] as const)
-    it(`are refused ${when}, with the label and a return to file storage as the only cure`, async () => {
+    it(`are refused ${when}, with the advice to label the pod as active and to return to file storage`, async () => {
       const { text, findings, commands, problems } = await shown(early(entries), EXTERNAL);
       assert.match(text, /there is a problem: clients of Service openbao-active, .* do NOT reach openbao-0/);
       assert.match(text, /DO NOT RESTART THE POD.*applied too early.*only for this cluster/);
@@ -33,7 +33,7 @@ describe("Helm values for Raft that are applied while the old server runs", () =
       assert.doesNotMatch(findings, /delete pod|HelmRelease/);
     });
 
-  it("need no label if an earlier stage has set it", async () => {
+  it("get no advice to label the pod if the active Service already reaches it", async () => {
     const { text, commands } = await shown(activeEndpoints(early(UNTIL_BACKUP), ["openbao-0"]), EXTERNAL);
     assert.deepEqual(commands, [STATUS]);
     assert.doesNotMatch(text, /do NOT reach/);
@@ -45,13 +45,13 @@ describe("Helm values for Raft that are applied while the old server runs", () =
     assert.match((await shown(fixture, EXTERNAL)).text, /also started openbao-1.*Do not initialise/);
   });
 
-  it("are reverted before a pod that has started empty is replaced", async () => {
+  it("must be reverted before the remedy advises deleting a pod that has started empty", async () => {
     const fixture = empty(early(UNTIL_BACKUP), "raft");
     assert.deepEqual((await shown(fixture, EXTERNAL)).commands, [STATUS]);
     assert.deepEqual((await shown(rendered(fixture), EXTERNAL)).commands, [DELETE]);
   });
 
-  it("stop no run once the step has asked, but the status says who cannot reach the server", async () => {
+  it("block no run once step ask-raft-values has asked for them, but the status says which clients are cut off", async () => {
     const fixture = withRaftValues(askedSource());
     const { state, commands, problems } = await shown(fixture, EXTERNAL);
     assert.deepEqual(
@@ -62,7 +62,7 @@ describe("Helm values for Raft that are applied while the old server runs", () =
     assert.match(clients.why ?? "", /do NOT reach openbao-0/);
   });
 
-  it("are kept if the guard holds a restarted server down, because continuing ends the outage", async () => {
+  it("get the advice to continue the cutover, not to revert, if the guard file keeps a restarted server down", async () => {
     const fixture = crashing(withRaftValues(rendered(askedSource())), "invalid database\n");
     const { served, text, problems } = await shown(fixture, EXTERNAL);
     assert.deepEqual([served, problems], [false, 0]);

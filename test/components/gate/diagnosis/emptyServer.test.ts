@@ -6,8 +6,8 @@ import { DELETE, OLD, shown, updated } from "../../../support/fixtures/updatedSe
 
 const LOOK = "kubectl -n openbao get pvc,pv";
 
-describe("an empty server whose storage has the expected type", () => {
-  it("is not said to have intact data after stage land, and gets no Helm rollback", async () => {
+describe("the diagnosis of an uninitialised server whose storage has the expected type", () => {
+  it("advises restoring a snapshot after stage land, and neither calls the data intact nor advises a Helm rollback", async () => {
     const fixture = empty(updated(landed(), OLD, ["2.4.0", "raft"]), "raft");
     fixture.patch(STATEFUL_SET, { spec: { replicas: 1 } });
     fixture.kube.drop(`${NS}/pods/openbao-1`).drop(`${NS}/pods/openbao-2`);
@@ -17,7 +17,7 @@ describe("an empty server whose storage has the expected type", () => {
     assert.deepEqual(commands, [LOOK]);
   });
 
-  it("is told that a store in an emptyDir is deleted with the pod", async () => {
+  it("says that a store in an emptyDir was deleted with the last pod", async () => {
     const volumes = [{ name: "data", emptyDir: {} }];
     const fixture = empty(updated(helmFixture(), OLD), "file");
     fixture.patch(STATEFUL_SET, { spec: { volumeClaimTemplates: [], template: { spec: { volumes } } } });
@@ -26,7 +26,7 @@ describe("an empty server whose storage has the expected type", () => {
     assert.doesNotMatch(text, /intact/);
   });
 
-  it("has its pod replaced once a change of the path has been reverted", async () =>
+  it("advises deleting the outdated pod once a change of the storage path has been reverted", async () =>
     assert.deepEqual((await shown(outdated(empty(updated(helmFixture(), OLD), "file")))).commands, [
       DELETE,
       LOOK,

@@ -15,7 +15,7 @@ async function statusIn(fixture: GateFixture) {
   return { ...status, screen: statusLines(status).join(" ").replace(/\s+/g, " ") };
 }
 
-/** @param recent the last seconds of the log, which has a failed setup before them */
+/** @param recent the last seconds of the log. The older part of the log shows a failed setup. */
 function afterCutover(recent: string, health = 429): GateFixture {
   const fixture = unwatchedCutover("serving").patch(POD, RUNNING);
   Object.assign(fixture.servers["openbao-0"]!, { health, isLeader: health === 200 });
@@ -35,7 +35,7 @@ function sealedOnFiles(log: string): GateFixture {
 }
 
 describe("the diagnosis of a server whose post-unseal setup fails", () => {
-  it("has the log's cause and the remedy after the cutover, and then leads on", async () => {
+  it("shows the cause from the log, the remedy, and how to continue the cutover", async () => {
     const { screen } = await statusIn(afterCutover(auditFailure()));
     assert.match(
       screen,
@@ -49,7 +49,7 @@ describe("the diagnosis of a server whose post-unseal setup fails", () => {
     assert.match(statusLines({ ...status, run: { holder: "ada" } }).join(" "), /mkdir/);
   });
 
-  it("lets the stage and a rollback run", async () => {
+  it("blocks neither stage cutover nor a rollback", async () => {
     for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }]) {
       const fixture = afterCutover(auditFailure());
       const { report } = await fixture.gate(configOf(values));
@@ -57,7 +57,7 @@ describe("the diagnosis of a server whose post-unseal setup fails", () => {
     }
   });
 
-  it("is not given for an old failure of a server that is now slow, or active", async () => {
+  it("ignores an old failure in the log if the server is now starting or active", async () => {
     for (const [health, cause] of [
       [429, /is starting on Raft/],
       [200, /is the active node/],
@@ -71,7 +71,7 @@ describe("the diagnosis of a server whose post-unseal setup fails", () => {
     assert.match(screen, /sealed itself again.* mkdir .* npm run unseal/);
   });
 
-  it("is not given for a server that has worked since, and that somebody has sealed", async () => {
+  it("reports only a sealed server if a later setup has succeeded", async () => {
     const { diagnosis } = await statusIn(sealedOnFiles(auditFailure() + STARTING + COMPLETE));
     assert.equal(diagnosis.cause, "openbao-0 is sealed");
   });

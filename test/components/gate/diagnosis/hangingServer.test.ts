@@ -32,7 +32,7 @@ describe("a server that hangs", () => {
   simulateTime();
 
   for (const n of [0, 1, 2])
-    it(`is named by status and unseal, with the commands that free its clients: openbao-${n}`, async () => {
+    it(`is named by the commands status and unseal, with the advice to delete its pod: openbao-${n}`, async () => {
       const cluster = hang(threeVoters(), n);
       const { state, served, text, commands } = await screenOf(cluster.fixture);
       assert.deepEqual([state, served], ["hanging", true]);
@@ -50,7 +50,7 @@ describe("a server that hangs", () => {
     assert.match(text, /nor the leader openbao-0 gets an answer from openbao-1/);
   });
 
-  it("is named although the others elect their leader only while it is being asked", async () => {
+  it("is reported as hanging even if the other servers elect a leader only while the status waits for it", async () => {
     const cluster = hang(threeVoters(), 0);
     Object.assign(cluster.server(1), { health: 429, isLeader: false });
     const access = { ...cluster.fixture.access, groupTimeoutMs: 1500, retryMs: 750 };
@@ -59,16 +59,16 @@ describe("a server that hangs", () => {
     assert.deepEqual([diagnosis.state, diagnosis.served], ["hanging", true]);
   });
 
-  it("does not fail the check of the first server if it is another one", async () => {
+  it("fails the check source-unsealed only if it is openbao-0", async () => {
     assert.equal(await firstServerCheck(hang(threeVoters(), 2).fixture), "PASS");
     assert.equal(await firstServerCheck(hang(threeVoters(), 0).fixture), "FAIL");
   });
 
   for (const [title, status] of [
-    ["is ready, and only this machine gets no answer", {}],
+    ["is ready, and only this machine gets no answer from it", {}],
     ["has not been ready since its start", unreadySince(STARTED)],
   ] as const)
-    it(`is not assumed if the pod ${title}`, async () => {
+    it(`is not diagnosed if the pod ${title}`, async () => {
       const { state, text, commands } = await screenOf(hang(threeVoters(), 2, status).fixture);
       assert.deepEqual([state, commands], ["available", []]);
       assert.match(text, /openbao-2 gave no answer within 1 s\. It may be starting, slow, or out of/);
@@ -84,7 +84,7 @@ describe("a server that hangs", () => {
       () => hang(threeVoters(), 1).fixture.patch(podPath(1), { spec: { volumes: [] } }),
     ],
   ] as const)
-    it(`is not to be deleted if ${why}`, async () => {
+    it(`gets the advice not to delete its pod yet if ${why}`, async () => {
       const planted = plant();
       const { state, text } = await screenOf("fixture" in planted ? planted.fixture : planted);
       assert.equal(state, "unknown");
@@ -92,14 +92,14 @@ describe("a server that hangs", () => {
       assert.doesNotMatch(text, /delete pod/);
     });
 
-  it("is not to be deleted while the leader may need its vote", async () => {
+  it("gets no advice to delete its pod while the leader may need its vote", async () => {
     const cluster = hang(threeVoters().setSealed(2, true), 1);
     Object.assign(cluster.server(0), { health: 200, isLeader: true });
     const { served, commands } = await screenOf(cluster.fixture);
     assert.deepEqual([served, commands], [true, [UNSEAL, "kubectl -n openbao logs openbao-1 --tail=50"]]);
   });
 
-  it("is not to be deleted on a lost node, where only a restart frees its clients", async () => {
+  it("on a lost Kubernetes node gets the advice to restart its clients, and not to delete its pod", async () => {
     const conditions = [
       { type: "Ready", status: "False" },
       { type: "ContainersReady", status: "True" },
@@ -117,11 +117,11 @@ describe("a server that hangs", () => {
   });
 });
 
-describe("a server that cannot reach the API server", () => {
+describe("a server that cannot reach the Kubernetes API server", () => {
   simulateTime();
   const CAUSE = /openbao-\d hangs, because it cannot reach the Kubernetes API server/;
 
-  it("is named during the cutover, and neither its CPU nor its disk is blamed", async () => {
+  it("is diagnosed during the cutover, without blaming its CPU or advising to delete its pod", async () => {
     const fixture = silent(sealedInCutover()).patch(STATEFUL_SET, { spec: { replicas: 1 } });
     const { served, text } = await screenOf(withLog(fixture, 0, LOGS.withoutApiServer), { stage: "cutover" });
     assert.equal(served, false);
@@ -129,7 +129,7 @@ describe("a server that cannot reach the API server", () => {
     assert.doesNotMatch(text, /CPU|delete pod/);
   });
 
-  it("is named at once by unseal, which then waits for it", async () => {
+  it("is named by the command unseal, which then waits for it until the time limit", async () => {
     const cluster = hang(threeVoters(), 2, unreadySince(STARTED));
     withLog(cluster.fixture, 2, LOGS.withoutApiServer);
     assert.match((await screenOf(cluster.fixture)).text, CAUSE);
@@ -137,14 +137,14 @@ describe("a server that cannot reach the API server", () => {
     assert.match(cluster.said.join("\n"), CAUSE);
   });
 
-  it("comes before a running server that hangs for the same cause, and logs nothing about it", async () => {
+  it("is the diagnosis even if another server also hangs and logs no cause", async () => {
     const { fixture } = hang(hang(threeVoters(), 0), 2, unreadySince(STARTED));
     const { served, text } = await screenOf(withLog(fixture, 2, LOGS.withoutApiServer));
     assert.equal(served, null);
     assert.match(text, CAUSE);
   });
 
-  it("is not assumed once the server has started", async () => {
+  it("is not diagnosed once the log shows that the server has started", async () => {
     const { fixture } = hang(threeVoters(), 2, unreadySince(STARTED));
     withLog(
       fixture,

@@ -46,10 +46,10 @@ function snippetFor(settings: object): Record<string, unknown> {
   return parse(lines.join("\n")) as Record<string, unknown>;
 }
 
-describe("a server that has got the Helm values for Raft from a migrated cluster", () => {
+describe("the remedy for an unmigrated server that has received another cluster's Helm values for Raft", () => {
   for (const [delivery, source, expected, place] of DELIVERIES)
     for (const state of ["breaks-on-restart", "empty"])
-      it(`gets a remedy for its own cluster (${delivery}, ${state})`, async () => {
+      it(`overrides the values for this cluster only (${delivery}, ${state})`, async () => {
         const fixture = withSharedValues(source());
         const seen = await shown(state === "empty" ? empty(fixture, "raft") : fixture, { delivery });
         assert.deepEqual([seen.state, seen.commands], [state, expected]);
@@ -61,11 +61,11 @@ describe("a server that has got the Helm values for Raft from a migrated cluster
         }
       });
 
-  it("gets values that select standalone mode after the shared ones", () => {
+  it("has values that select standalone mode when they are merged over the shared values", () => {
     assert.equal(modeOf(merged(raftValues("", 3), snippetFor({ delivery: "helm" }))), "standalone");
   });
 
-  it("gets a patch that names its HelmRelease, with the values below a wrapper chart's key", () => {
+  it("has a patch that names the HelmRelease, with the values below a wrapper chart's key", () => {
     assert.deepEqual(snippetFor({ delivery: "flux", helmRelease: { name: "123", dependency: "bao" } }), {
       apiVersion: "helm.toolkit.fluxcd.io/v2",
       kind: "HelmRelease",
@@ -74,40 +74,40 @@ describe("a server that has got the Helm values for Raft from a migrated cluster
     });
   });
 
-  it("is told to pause a ResourceSet, which ignores the annotation for a Kustomization", async () => {
+  it("says to pause a ResourceSet, which ignores the annotation for a Kustomization", async () => {
     const { text } = await shown(withSharedValues(standaloneFixture()), { delivery: "flux" });
     assert.match(text, /ResourceSet would undo the patch.*fluxcd\.controlplane\.io\/reconcile=disabled/);
   });
 
-  it("pins the version only for its own cluster, if the migrated one has gone on to 2.7", async () => {
+  it("pins the image for this cluster only, if the shared values also update to 2.7", async () => {
     const { text } = await shown(withSharedValues(standaloneFixture(), "2.7.3"), { delivery: "flux" });
     assert.match(text, /For this cluster only, also pin .*server.image.tag to "2.4.0"/);
     assert.doesNotMatch(text, /In Git, for HelmRelease/);
   });
 
-  it("is upgraded with the override if Helm's history has no revision on file storage", async () => {
+  it("advises an upgrade with the override if Helm's history has no revision on file storage", async () => {
     const { text, commands } = await shown(updated(helmFixture(), ["2.4.0", "raft"]));
     assert.match(text, /a Helm rollback does not help. Upgrade the release now.*passes last/);
     assert.deepEqual(commands, [STATUS]);
   });
 
-  it("gets the same remedy from the preview if Flux has not applied the values yet", async () => {
+  it("is also shown by the preview if Flux has not applied the values yet", async () => {
     const fixture = rendered(standaloneFixture()).patch(RELEASE, { spec: { values: raftValues("", 3) } });
     const { findings } = await shown(fixture, { delivery: "flux" });
     assert.match(findings, /values-match-store[^]*--patch-file file-storage\.yaml/);
   });
 
-  it("is not told to patch a HelmRelease that the cutover has paused", async () => {
+  it("does not patch a HelmRelease that the cutover has paused", async () => {
     const fixture = withJournal(withSharedValues(standaloneFixture()), [...UNTIL_BACKUP, ["pause", "done"]]);
     assert.deepEqual((await shown(fixture, { delivery: "flux" })).commands, [STATUS]);
   });
 
-  it("has its empty pod replaced after the remedy, although an empty follower still runs", async () => {
+  it("advises deleting the empty openbao-0 once the values are overridden, although an empty follower still runs", async () => {
     const fixture = withEmptyFollower(empty(rendered(helmFixture()), "raft"));
     assert.deepEqual((await shown(fixture)).commands, [DELETE]);
   });
 
-  it("gets no advice for Raft after the remedy, although an empty follower still runs", async () => {
+  it("is gone, and no advice for Raft appears, once the server is back on file storage beside an empty follower", async () => {
     const { access } = withEmptyFollower(rendered(helmFixture()));
     const { diagnosis, staleReads } = await readStatus(configOf({ delivery: "helm" }), access, "prod");
     assert.deepEqual([diagnosis.state, diagnosis.remedy, staleReads], ["available", [], undefined]);

@@ -36,7 +36,7 @@ for (const loopbackHasTls of [false, true])
     const unanswering = () => silent(mixed(), loopbackHasTls ? NOT_HTTP : NOT_TLS);
     const [matching, other] = loopbackHasTls ? [TLS, {}] : [{}, TLS];
 
-    it("is refused for its two listeners, with and without the config key tls", async () => {
+    it("is refused because its two listeners differ in TLS, with and without the config key tls", async () => {
       for (const text of [await findings(mixed(), matching), await findings(unanswering(), other)]) {
         assert.match(text, /loopback listener on 127\.0\.0\.1:8200 .* the other listener on POD_IP:8200/);
         assert.match(text, /give the listener on 127\.0\.0\.1:8200 .* delete pod openbao-0/);
@@ -44,7 +44,7 @@ for (const loopbackHasTls of [false, true])
       }
     });
 
-    it("is accepted as a single server if the config key tls matches the loopback", async () => {
+    it("is accepted for one replica only if the config key tls matches the loopback listener", async () => {
       for (const id of ["listener-tls", "server-config", "server-addresses"]) {
         const { outcome } = await gateRow(mixed(), id, { ...matching, stage: "cutover", replicas: 1 });
         assert.ok(!["FAIL", "UNKNOWN"].includes(outcome), id);
@@ -55,7 +55,7 @@ for (const loopbackHasTls of [false, true])
       );
     });
 
-    it("gets the config key tls from init exactly if the loopback has TLS", async () => {
+    it("gets the config key tls from the command init if and only if the loopback listener has TLS", async () => {
       const { kube, access } = mixed();
       const server = { namespace: "openbao", release: "openbao" };
       const { tls, hasMixedTls } = await discover(kube, "test", server, (_config, read) => read(access));
@@ -64,7 +64,7 @@ for (const loopbackHasTls of [false, true])
   });
 
 describe("a server that was started before its listener got TLS", () => {
-  it("has to be restarted, and the config key tls stays", async () => {
+  it("gets the advice to restart its pod, and not to remove the config key tls", async () => {
     const fixture = silent(serverWith(listener("[::]:8200", true)), NOT_TLS).patch(CONFIG_MAP, {
       metadata: { managedFields: [{ time: "2099-01-01T00:00:00Z", fieldsV1: { "f:data": {} } }] },
     });
@@ -74,7 +74,7 @@ describe("a server that was started before its listener got TLS", () => {
   });
 });
 
-describe("a listener that denies unauthorized peers", () => {
+describe("a listener whose PROXY protocol setting denies unauthorized addresses", () => {
   const denying = (list: string) =>
     serverWith(
       listener(
@@ -84,7 +84,7 @@ describe("a listener that denies unauthorized peers", () => {
       ),
     );
 
-  it("is refused in the first preview if it denies the pods, and needs no restart on file storage", async () => {
+  it("is refused in the first preview if it denies the pods' addresses, without advice to restart the server", async () => {
     const text = await findings(denying("127.0.0.1"));
     assert.match(text, /server-addresses.*do not include the pods' addresses, such as 10\.1\.2\.3/);
     assert.doesNotMatch(text, /delete pod/);
@@ -95,7 +95,7 @@ describe("a listener that denies unauthorized peers", () => {
     assert.doesNotMatch(await findings(denying("127.0.0.1"), { replicas: 1 }), /proxy_protocol/);
   });
 
-  it("is the diagnosis if it denies the port-forward", async () =>
+  it("is named as the cause if it denies this program's port-forward", async () =>
     assert.match(
       await findings(silent(denying("10.0.0.0/8"), new LoopbackDenied("127.0.0.1"))),
       /has not connected to openbao-0.*add 127\.0\.0\.1 to proxy_protocol_authorized_addrs/,

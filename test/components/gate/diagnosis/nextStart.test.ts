@@ -32,7 +32,7 @@ function scaledToZero(fixture: GateFixture): GateFixture {
 
 describe("an update to OpenBao 2.7 while no server answers", () => {
   const STATES = {
-    "scaled to 0": scaledToZero,
+    "a StatefulSet that is scaled to 0": scaledToZero,
     "a pod that is Pending": (fixture: GateFixture) =>
       restartedWith(fixture, "2.7.3").patch(POD, { status: { phase: "Pending" } }),
     "an old pod whose container has restarted": (fixture: GateFixture) =>
@@ -40,19 +40,19 @@ describe("an update to OpenBao 2.7 while no server answers", () => {
   };
   for (const [name, plant] of Object.entries(STATES))
     for (const update of [NEW_ON_FILES, NEW_ON_PEBBLE])
-      it(`is named, with the revision to go back to: ${name}, storage ${update[1]}`, async () => {
+      it(`is diagnosed, with the Helm revision to roll back to: ${name}, storage ${update[1]}`, async () => {
         const { text, commands } = await shown(plant(updated(helmFixture(), OLD, update)));
         assert.match(text, /OpenBao 2.7.3, which has no file storage.*data is intact.*do not initialise/i);
         assert.deepEqual(commands, rollBackTo(1));
       });
 
-  it("is a warning beside a server that gives no answer", async () => {
+  it("adds a warning not to restart the server, whose state stays unknown", async () => {
     const { state, text } = await shown(silent(outdated(updated(helmFixture(), OLD, NEW_ON_FILES))));
     assert.equal(state, "unknown");
     assert.match(text, /OpenBao 2.7.3.*Do not start or restart the server/);
   });
 
-  it("is not assumed of a stopped server that has always been on Raft or on PebbleDB", async () => {
+  it("is not diagnosed for a stopped server that has always been on Raft or on PebbleDB", async () => {
     for (const version of [["2.6.2", "raft"], NEW_ON_PEBBLE] as const)
       assert.doesNotMatch(
         (await shown(scaledToZero(updated(helmFixture(), version)))).text,
@@ -62,14 +62,14 @@ describe("an update to OpenBao 2.7 while no server answers", () => {
 });
 
 describe("an image tag that names no exact version", () => {
-  it("is known to be 2.7 by the server's log", async () => {
+  it("is recognised as OpenBao 2.7 from the crashing server's log", async () => {
     const fixture = restartedWith(updated(helmFixture(), OLD, ["2", "file"]), "2");
     const { text, commands } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog));
     assert.match(text, /OpenBao 2.7 or later/);
     assert.deepEqual(commands, rollBackTo(1));
   });
 
-  it("is no revision to go back to, and no reason to replace the pod", async () => {
+  it("leads to the advice to pin the version after an empty start on 2.7, and not to a Helm rollback or a new pod", async () => {
     const versions: Version[] = [
       ["2", "file"],
       ["2", "pebbledb"],
@@ -84,14 +84,14 @@ describe("an image tag that names no exact version", () => {
   });
 
   for (const tag of ["latest", "2"])
-    it(`keeps every check from restarting a working server: ${tag}`, async () => {
+    it(`keeps every check from advising a restart of a working server while it is pending: ${tag}`, async () => {
       const { findings } = await shown(outdated(updated(helmFixture(), OLD, [tag, "file"])));
       assert.match(findings, /Do not restart the server yet/);
       assert.doesNotMatch(findings, /delete pod/);
     });
 
   for (const tag of ["7c4a3f0", "812"])
-    it(`is not taken for a new major version: ${tag}`, async () => {
+    it(`is not mistaken for a new major version: ${tag}`, async () => {
       const fixture = restartedWith(updated(helmFixture(), [tag, "file"]), tag);
       assert.doesNotMatch((await shown(crashing(fixture, "boom\n"))).text, /no file storage/);
     });
@@ -105,18 +105,18 @@ describe("a Raft store that was initialised beside the file storage", () => {
   }
   const RAFT: Version = ["2.4.0", "raft"];
 
-  it("is not taken for the data if stage backup has found that in file storage", async () => {
+  it("is reported as a second store, with a Helm rollback, if stage backup found the data in file storage", async () => {
     const { state, served, commands, problems } = await shown(withJournal(onRaft(OLD, RAFT), UNTIL_BACKUP));
     assert.deepEqual([state, served, problems], ["second-store", null, 1]);
     assert.deepEqual(commands.slice(0, 2), rollBackTo(1));
   });
 
-  it("loses its pod once the values are reverted", async () => {
+  it("gets the advice to delete its pod once the Helm values are reverted", async () => {
     const { commands } = await shown(outdated(withJournal(onRaft(OLD, RAFT, OLD), UNTIL_BACKUP)));
     assert.equal(commands[0], DELETE);
   });
 
-  it("is kept only after the user has read a secret from it, where no journal tells", async () => {
+  it("gets the advice to read a secret before setting carry=none, if there is no journal", async () => {
     const { state, findings } = await shown(onRaft(OLD, RAFT));
     assert.equal(state, "available");
     assert.match(findings, /First read one of your secrets[^]*carry=none/);
@@ -124,7 +124,7 @@ describe("a Raft store that was initialised beside the file storage", () => {
 });
 
 describe("a StatefulSet without pods whose journal cannot be read", () => {
-  it("is left stopped, because the cutover may have stopped it", async () => {
+  it("gets the advice to leave it stopped, because the cutover may have stopped it", async () => {
     const fixture = scaledToZero(withJournal(updated(helmFixture(), OLD), UNTIL_STOP));
     fixture.kube.fail("get", JOURNAL, 403);
     const { text, commands } = await shown(fixture);

@@ -1,4 +1,5 @@
-// The logs of OpenBao 2.6.2 in the official chart under each fault, and what status makes of a cluster that has them.
+// Logs of OpenBao 2.6.2 in the official chart under several faults, and helpers that read such a cluster's
+// status.
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { commandLine } from "../../../../components/config/commands";
 import { commandsOf } from "../../../../components/config/remedy";

@@ -42,15 +42,15 @@ const crashingAfterRevert = () =>
     ),
   );
 
-describe("the pod of OpenBao 2.7, once the update has been reverted", () => {
+describe("the remedy for a pod of OpenBao 2.7 after the update was reverted", () => {
   for (const [place, moveThere] of Object.entries(PLACES))
-    it(`is replaced if the store is in ${place}`, async () => {
+    it(`is to delete the pod if the store is in ${place}`, async () => {
       const startedEmpty = outdated(emptyOnPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE, OLD)));
       for (const fixture of [startedEmpty, crashingAfterRevert()])
         assert.deepEqual((await shown(moveThere(fixture))).commands, [DELETE]);
     });
 
-  it("is not replaced if the store is in an emptyDir, which would be deleted with it", async () => {
+  it("is not to delete the pod if the store is in an emptyDir, which would be deleted with it", async () => {
     const onlyThePod = crashingAfterRevert().patch(POD, {
       spec: { volumes: [{ name: "data", emptyDir: {} }] },
     });
@@ -58,7 +58,7 @@ describe("the pod of OpenBao 2.7, once the update has been reverted", () => {
       assert.ok(!(await shown(fixture)).commands.includes(DELETE));
   });
 
-  it("is replaced if it still waits for its image", async () => {
+  it("is to delete the pod if it still waits for its image", async () => {
     const containerStatuses = [{ name: "openbao", state: { waiting: { reason: "ImagePullBackOff" } } }];
     const fixture = outdated(restartedWith(updated(helmFixture(), OLD, NEW_ON_FILES, OLD), "2.7.3"));
     const { commands } = await shown(fixture.patch(POD, { status: { phase: "Pending", containerStatuses } }));

@@ -45,7 +45,7 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
     });
 
     for (const delivery of ["flux", "external"])
-      it(`says what to pin (${name}, ${delivery})`, async () => {
+      it(`says which chart version and image tag to pin (${name}, ${delivery})`, async () => {
         const { text, commands } = await shown(plant(standaloneFixture()), { delivery });
         assert.match(
           text,
@@ -56,52 +56,52 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
       });
   }
 
-  it("goes back past later revisions of 2.7, and past one that failed", async () => {
+  it("advises a rollback to the last good Helm revision, skipping revisions of 2.7 and one that failed", async () => {
     const versions: Version[] = [OLD, ["2.6.2", "file"], ["2.6.3", "file", "failed"], ["2.7.0", "file"]];
     const fixture = updated(helmFixture(), ...versions, ["2.7.3", "file"]);
     crashing(restartedWith(fixture, "2.7.3"), OPENBAO_2_7.fileStorageLog);
     assert.deepEqual((await shown(fixture)).commands, rollBackTo(2));
   });
 
-  it("prefers the revision of the pod that still serves to one that has never run", async () => {
+  it("advises a rollback to the Helm revision of the pod that still serves, not to one that has never run", async () => {
     const fixture = outdated(updated(helmFixture(), OLD, ["2.6.2", "file"], ["2.7.3", "file"]));
     assert.deepEqual((await shown(fixture)).commands, rollBackTo(1));
   });
 
-  it("knows 2.7 by its log where the tag names no version", async () => {
+  it("recognises 2.7 from the server's log if the image tag names no version", async () => {
     const fixture = restartedWith(updated(helmFixture(), OLD, ["latest", "file"]), "latest");
     const { text, commands } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog));
     assert.match(text, /OpenBao 2.7 or later/);
     assert.deepEqual(commands, rollBackTo(1));
   });
 
-  it("takes the versions from the old pod if it may not list the revisions", async () => {
+  it("takes the version to pin from the old pod if listing the ControllerRevisions is forbidden", async () => {
     const fixture = STATES.pending(standaloneFixture());
     fixture.patch(`${NS}/pods/openbao-0`, { metadata: { labels: { "helm.sh/chart": "openbao-0.18.2" } } });
     fixture.kube.fail("get", REVISIONS, 403);
     assert.match((await shown(fixture, { delivery: "flux" })).text, /chart to version 0.18.2/);
   });
 
-  it("says which key opens what once the empty server was initialised, and where a copy of it is", async () => {
+  it("says which unseal key opens which store once the empty server was initialised, and which Secret has the old key", async () => {
     const fixture = STATES.initialised(helmFixture());
     assert.match((await shown(fixture)).text, /Only the OLD unseal key.*password manager.*only the new keys/);
     journalled(fixture, "key-proof", { keyCopy: "openbao-unseal-kept-1" });
     assert.match((await shown(fixture)).text, /Secret openbao-unseal-kept-1 has a copy/);
   });
 
-  it("replaces the pod of an initialised PebbleDB store only after the revert", async () => {
+  it("advises deleting the pod of an initialised PebbleDB store once the update is reverted", async () => {
     const fixture = outdated(onPebbleDb(updated(helmFixture(), OLD, ["2.7.3", "pebbledb"], OLD)));
     const { state, commands } = await shown(fixture);
     assert.deepEqual([state, commands], ["second-store", [DELETE]]);
   });
 
-  it("does not speak of old files to a release that was installed on PebbleDB", async () =>
+  it("reports a release that was first installed on PebbleDB as available", async () =>
     assert.equal(
       (await shown(onPebbleDb(updated(helmFixture(), ["2.7.3", "pebbledb"])))).state,
       "available",
     ));
 
-  it("goes back to the newest revision on Raft after stage land", async () => {
+  it("advises a rollback to the newest Helm revision on Raft after stage land", async () => {
     const versions: Version[] = [OLD, ["2.4.0", "raft"], ["2.7.3", "raft"], ["2.7.3", "pebbledb"]];
     const fixture = onPebbleDb(updated(landed(), ...versions));
     fixture.kube.drop(`${NS}/pods/openbao-1`).drop(`${NS}/pods/openbao-2`);
@@ -121,7 +121,7 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
     }
   });
 
-  it("names the value below a wrapper chart, and the chart's version without Flux's build metadata", async () => {
+  it("names the image tag's value below a wrapper chart's key, and the chart's version without Flux's build metadata", async () => {
     const fixture = STATES.pending(standaloneFixture());
     const metadata = { labels: { "helm.sh/chart": "openbao-0.29.2_a1b2c3d4e5f6" } };
     fixture.patch(`${REVISIONS}/openbao-1`, { data: { spec: { template: { metadata } } } });
@@ -129,7 +129,7 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
     assert.match(text, /version 0.29.2, and the value bao.server.image.tag to "2.4.0"/);
   });
 
-  it("reads no revision of a healthy server", async () => {
+  it("reads no ControllerRevision of a healthy server", async () => {
     const fixture = updated(standaloneFixture(), OLD);
     await readStatus(configOf(), fixture.access, "prod");
     assert.deepEqual(

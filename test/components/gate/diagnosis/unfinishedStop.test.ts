@@ -14,33 +14,33 @@ function restarted(end: Entries, unseal = "secret") {
   return readStatusFacts(configOf({ unseal }), fixture.access, () => false);
 }
 
-describe("an old server that restarts after step stop has begun", () => {
+describe("a server on file storage that restarts after step stop has begun", () => {
   const ENDS: Record<string, Entries> = {
     refused: [["stop", "refused", { hazard: "F33" }]],
     "found the pause broken": [["stop", "refused", { hazard: "F53" }]],
     failed: [["stop", "failed"]],
     died: [],
-    "taken the copy back": [
+    "withdrawn the init container that copies the data": [
       ["stop", "act", { copiesInPod: true }],
       ["stop", "refused", { hazard: "F117" }],
     ],
   };
   for (const [how, end] of Object.entries(ENDS))
     for (const unseal of ["secret", "people"])
-      it(`is unsealed with one command if the step has ${how} (${unseal})`, async () => {
+      it(`may be unsealed, with one command, if the step has ${how} (${unseal})`, async () => {
         const { facts, config } = await restarted(end, unseal);
         const command = unseal === "secret" ? own("unseal") : unsealCommand("openbao-0", config);
         assert.deepEqual(commandsOf(requireOperable(facts, config).remedy), [command]);
         assert.equal(pendingServers(facts, config)[0]?.action, "unseal");
       });
 
-  it("stays sealed while its next pod would copy the data", async () => {
+  it("is left sealed by the command unseal while its next pod would copy the data", async () => {
     const { facts, config } = await restarted([["stop", "act", { copiesInPod: true }]]);
     Object.assign(Reflect.get(facts.statefulSet, "value"), { copiesAtStart: true });
     assert.equal(pendingServers(facts, config)[0]?.action, "leave");
   });
 
-  it("stays sealed once its data may have been copied", async () => {
+  it("is left sealed by the command unseal once step stop is complete, because its data may have been copied", async () => {
     for (const end of [
       ["stop", "done"],
       ["stop", "found"],

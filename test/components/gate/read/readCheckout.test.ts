@@ -12,7 +12,7 @@ const repository = gitTemplate("gate-checkout", (folder, git) => {
   git("commit", "-q", "-m", "first");
 });
 
-describe("gate checks of the Git checkout (F69)", () => {
+describe("the gate's checks of the Git checkout (F69):", () => {
   let folder: string;
 
   beforeEach(() => {
@@ -30,7 +30,10 @@ describe("gate checks of the Git checkout (F69)", () => {
   const outcome = async (id: string, ...more: [object?, ReturnType<typeof raftFixture>?]) =>
     (await look(checks, ...more)).find((row) => row.check.id === id)!;
 
-  /** What git-landing says in the first stage. @param config that the chart has rendered */
+  /**
+   * Returns the row of git-landing in stage network. @param config the server config that the chart has
+   * rendered
+   */
   async function first(config?: string, more: object = {}) {
     const talos = { nodeSubnets: ["10.0.0.0/24"] };
     const files = { checkout: folder, helmRelease: "release.yaml", ...more };
@@ -46,7 +49,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     return rows.find(({ check }) => check.id === "git-landing")!;
   }
 
-  /** The server's config may be the chart's: stage land writes the one that runs. */
+  /** Commits a HelmRelease without a server config. Stage land then writes the config that is running. */
   function commitWithoutConfig(): void {
     const release = HELM_RELEASE.replace(/^ {8}config: \|\n(?: {10}.*\n|\n)+/m, "");
     assert.doesNotMatch(release, /storage "file"/);
@@ -54,7 +57,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     git("commit", "-qam", "release");
   }
 
-  it("pass for a clean checkout with the file", async () => {
+  it("git-checkout and git-clean pass for a clean checkout that has the HelmRelease's file", async () => {
     assert.equal((await outcome("git-checkout")).outcome, "PASS");
     assert.equal((await outcome("git-clean")).outcome, "PASS");
   });
@@ -64,7 +67,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     ["git-checkout", "a folder that is gone", () => rmSync(folder, { recursive: true }), /is missing/],
     [
       "git-checkout",
-      "no repository",
+      "a folder that is no Git repository",
       () => rmSync(join(folder, ".git"), { recursive: true }),
       /not a Git repository/,
     ],
@@ -80,7 +83,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     ],
   ];
   for (const [id, title, plant, found] of plants) {
-    it(`${id} finds ${title}; without it that goes through`, async () => {
+    it(`${id} fails for ${title}, which no other check reports`, async () => {
       plant();
       const row = await outcome(id);
       assert.equal(row.outcome, "FAIL");
@@ -91,7 +94,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     });
   }
 
-  it("git-checkout doubts the checkout's folder only if none of the files is in it", async () => {
+  it("git-checkout suggests that git.checkout is wrong only if none of the configured files is in that folder", async () => {
     const key = { replicaFloor: "floor.yaml" };
     const { judgement } = await outcome("git-checkout", key);
     assert.equal(judgement.found, "floor.yaml: missing");
@@ -101,7 +104,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     assert.match(JSON.stringify(row.judgement.remedy ?? row.check.remedy), /git\.checkout/);
   });
 
-  it("git-checkout asks for a kustomization that can list a policy file which is not there", async () => {
+  it("git-checkout fails if the network policy's file is missing and its folder has no kustomization.yaml", async () => {
     const key = { networkPolicy: "k8s/raft.yaml" };
     const row = await outcome("git-checkout", key);
     assert.equal(row.outcome, "FAIL");
@@ -114,7 +117,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     assert.equal((await outcome("git-checkout", key)).outcome, "PASS");
   });
 
-  it("git-landing warns from the first stage on of a file that stage land will refuse", async () => {
+  it("git-landing warns in the first stage of a file that stage land will refuse", async () => {
     const row = await first();
     assert.equal(row.outcome, "WARN");
     assert.match(row.judgement.found, /^release\.yaml: the file has no HelmRelease openbao/);
@@ -122,7 +125,7 @@ describe("gate checks of the Git checkout (F69)", () => {
     assert.equal((await first()).judgement.found, "the files can be edited");
   });
 
-  it("git-landing judges, before the cutover, a config that the chart took from elsewhere", async () => {
+  it("git-landing warns, without printing it, of a credential in the running server config that stage land would commit", async () => {
     commitWithoutConfig();
     const seal = (line: string): string => `storage "file" {}\nseal "transit" {\n  ${line}\n}\n`;
     for (const harmless of ["# The token: see the wiki.", 'token = "env://TOKEN"', 'token = "file:///t"'])
@@ -142,18 +145,18 @@ describe("gate checks of the Git checkout (F69)", () => {
     assert.match(judgement.found, /^talos\.yaml:1: the file is a list of JSON patches/);
   });
 
-  it("git-landing warns of a file that git was told not to look at", async () => {
+  it("git-landing warns of a file that is marked as assume-unchanged", async () => {
     commitWithoutConfig();
     git("update-index", "--assume-unchanged", "release.yaml");
     assert.match((await first()).judgement.found, /--no-assume-unchanged/);
   });
 
-  it("git-checkout asks for the file of the replica floor", async () => {
+  it("git-checkout reports that the file named by git.replicaFloor is missing", async () => {
     const row = await outcome("git-checkout", { replicaFloor: "floor.yaml" });
     assert.match(row.judgement.found, /floor\.yaml: missing/);
   });
 
-  it("git-checkout says beforehand that a policy which runs is not the one that would land", async () => {
+  it("git-checkout fails if somebody has changed the rules of the live network policy that stage land would commit", async () => {
     const fixture = raftFixture();
     fixture.kube.put("/apis/networking.k8s.io/v1/namespaces/openbao/networkpolicies/openbao-raft", {
       spec: { podSelector: {}, policyTypes: ["Ingress"] },

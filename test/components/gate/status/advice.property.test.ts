@@ -36,7 +36,7 @@ const UNTOUCHED: Scenario = {
   ...{ unreadable: undefined, configFault: undefined, hazard: undefined },
 };
 
-/** States in which advice was wrong once. They are tried in every run, however short. */
+/** States for which the advice was once wrong. Every run tries them, however short it is. */
 const KNOWN: readonly Scenario[] = [
   { ...UNTOUCHED, hazard: hazardOf("server-config") },
   { ...UNTOUCHED, delivery: "external", stage: "replicas", forward: 44, pending: "postgresql" },
@@ -101,7 +101,7 @@ async function caseOf(scenario: Scenario): Promise<Case> {
   };
 }
 
-describe("the advice in generated clusters", () => {
+describe("the advice of the preview and the status, in generated clusters,", () => {
   const cases: Case[] = [];
 
   before(async function () {
@@ -142,9 +142,9 @@ describe("the advice in generated clusters", () => {
 
   it("restarts no pod whose next start would not open the store", () => holds(unsafeRestarts));
 
-  it("discards no write where a lossless path exists", () => holds(lostWrites));
+  it("discards no write if a rollback that keeps the writes is possible", () => holds(lostWrites));
 
-  it("has only whole commands of tools that this user has", () => holds(unusableParts));
+  it("contains only complete commands, of tools that the user has", () => holds(unusableParts));
 
   it("names no object of another delivery, and no placeholder", () =>
     assertNone(
@@ -155,7 +155,7 @@ describe("the advice in generated clusters", () => {
 
   it("says that nothing stops a stage only if the program's preview ends without an error", async () => {
     const errors: [string, Scenario][] = [];
-    // A preview is slow, so one case stands for all with the same goal and the same postponed checks.
+    // A preview is slow, so only one case is tried for each combination of goal and postponed checks.
     const kindOf = ({ world: { config }, postponed }: Case): string =>
       `${String(config["rollback"] || config["stage"])} ${postponed}`;
     const passed = cases.filter(({ isBlocked }) => !isBlocked);
@@ -185,7 +185,7 @@ describe("the advice in generated clusters", () => {
       ]),
     ),
   };
-  it("was tried on each kind of state that these properties are about", function () {
+  it("was tested on at least three cases of each relevant kind of state", function () {
     if (propertyRuns(RUNS).numRuns < RUNS) this.skip();
     const counts = Object.entries(KINDS).map(([kind, isOne]) => [kind, cases.filter(isOne).length] as const);
     assert.deepEqual(

@@ -23,17 +23,17 @@ function running(fixture: GateFixture): GateFixture {
 }
 
 describe("the status while the user's Helm values are awaited", () => {
-  it("shows the stage as waiting, and refers to no run once the run has ended", async () => {
+  it("shows stage cutover as waiting, and mentions no waiting run once the run has ended", async () => {
     const text = await statusOf(askedSource());
     assert.match(text, /cutover waiting.*Step ask-raft-values has asked for Helm values.*To continue stage/);
     assert.doesNotMatch(text, /The run waits|INTERRUPTED/);
   });
 
-  it("refers to the run that is waiting", async () => {
+  it("says that the run waits for the values while a run holds the Lease", async () => {
     assert.match(await statusOf(running(askedSource())), /The run waits for you to apply the Helm values/);
   });
 
-  it("asks for nothing before the guard is set", async () => {
+  it("does not ask for the values before the guard file is on the volume", async () => {
     const fixture = withJournal(askedSource(), [
       ...UNTIL_BACKUP,
       ["pause", "done"],
@@ -64,11 +64,11 @@ describe("the status after the migration", () => {
     assert.match(await afterApplying("2.7.3"), /2\.7\.3 has not reached openbao-0, openbao-1.*run restart/);
   });
 
-  it("advises restart if only the pod template has changed", async () => {
+  it("advises restart if the pod template has changed but the image has not", async () => {
     assert.match(await afterApplying("2.4.0"), /pod template has not reached openbao-0, .*run restart/);
   });
 
-  it("advises the report if every pod is current", async () => {
+  it("advises the command report if every pod is up to date", async () => {
     assert.match(await after(new OperatedCluster()), /run report/);
   });
 
@@ -82,7 +82,7 @@ describe("the status after the migration", () => {
   });
 
   for (const mark of ["leader-only", "self-heal-off"])
-    it(`advises restart for a Service that is left with ${mark}, unless a run is at work`, async () => {
+    it(`advises restart if an interrupted run left the annotation ${mark} on the Service, unless a run is in progress`, async () => {
       const cluster = new OperatedCluster();
       const annotations = { [`openbao-raft-migration/${mark}`]: "true" };
       cluster.fixture.kube.put(`${NS}/services/openbao`, { metadata: { annotations } });
@@ -104,19 +104,19 @@ describe("the status after a rollback by hand", () => {
   const onRaft = [...UNTIL_UNSEAL, ["unseal-0", "done"]] as const;
   const fenced = () => withJournal(standaloneFixture(), [...onRaft, ["fence-file-storage", "done"]]);
 
-  it("advises finishing it, and neither a stage nor a rollback that keeps the writes", async () => {
+  it("advises finishing it with --discard-writes, and offers neither a stage nor a rollback that keeps the writes", async () => {
     const text = await statusOf(fenced());
     assert.match(text, /rollback .*--discard-writes/);
     assert.doesNotMatch(text, /run stage|keep every write/);
   });
 
-  it("refers to the manual if old Helm values alone could have started the file storage", async () => {
+  it("refers to the manual if there was no fence file yet, so that old Helm values alone could have started the file storage", async () => {
     const text = await statusOf(withJournal(standaloneFixture(), onRaft));
     assert.match(text, /rollback\.md#by-hand/);
     assert.doesNotMatch(text, /run stage|--discard-writes/);
   });
 
-  it("does not advise discarding while the file storage is sealed", async () =>
+  it("does not advise --discard-writes while the server on file storage is sealed", async () =>
     assert.doesNotMatch(await statusOf(sealed(fenced())), /--discard-writes/));
 });
 
@@ -143,7 +143,7 @@ describe("the status while stage land waits for the merge", () => {
       /values in new\.yaml .* push and merge/,
     ));
 
-  it("prints no push if the stage has pushed, or if the journal has no usable remote", async () => {
+  it("prints no git push if git.push is set, or if the journal has no usable remote", async () => {
     assert.doesNotMatch(await textOf(waiting(), { git: { ...git, push: true } }), /git -C/);
     assert.doesNotMatch(await textOf(waiting("--force"), { git }), /git -C/);
   });

@@ -13,7 +13,7 @@ async function linesFor(values: Record<string, unknown>, fixture = landed()): Pr
   return dutyLines(duties, { stack: "prod", namespace: "openbao", installed: true });
 }
 
-describe("what the user must do after stage land", () => {
+describe("the list of what the user must do after stage land", () => {
   it("is in the manual word for word", async () => {
     const lines = await linesFor({
       delivery: "helm",
@@ -36,7 +36,8 @@ describe("what the user must do after stage land", () => {
     [{ keyFile: "init.json" }, /takes the key from .*init.json/],
     [{ replicas: 1 }, /does that\. This command/],
   ] as const)
-    it(`fits ${JSON.stringify(values)}`, async () => assert.match((await linesFor(values)).join(" "), words));
+    it(`is adapted to the config ${JSON.stringify(values)}`, async () =>
+      assert.match((await linesFor(values)).join(" "), words));
 
   for (const [script, words] of [
     ['bao operator unseal "$KEY"', /^Keep the postStart hook, which unseals/],
@@ -44,7 +45,7 @@ describe("what the user must do after stage land", () => {
     ['bao operator unseal -address=http://openbao:8200 "$KEY"', /^Unseal every server/],
     ["sleep 1", /^Unseal every server/],
   ] as const)
-    it(`fits the hook ${script} on the last screen`, async () => {
+    it(`says who unseals the servers if the postStart hook is ${script}`, async () => {
       const lifecycle = { postStart: { exec: { command: ["sh", "-c", script] } } };
       const containers = [{ name: "openbao", image: "openbao:2.4.0", lifecycle }];
       const fixture = landed().patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });

@@ -10,10 +10,10 @@ const statusOf = async (...args: Parameters<typeof withJournal>) =>
   (await shown(withJournal(...args), { stage: "cutover" })).text;
 
 describe("the status of a store with an issuer of identity tokens (F120)", () => {
-  it("says what to type once the data is on Raft, from the journal alone", async () =>
+  it("prints the command that writes the issuer again, from the journal alone, once the data is on Raft", async () =>
     assert.match(await statusOf(landed(), [RECORD, ...UNTIL_UNSEAL]), COMMAND));
 
-  it("says nothing while the old server serves, or once the issuer has arrived", async () => {
+  it("does not mention the issuer while the old server serves, or once the issuer has been written on Raft", async () => {
     assert.doesNotMatch(await statusOf(standaloneFixture(), [...UNTIL_BACKUP, RECORD]), /issuer/);
     const arrived = ["issuer-record", "done", { hasArrived: true }] as const;
     assert.doesNotMatch(await statusOf(landed(), [RECORD, ...UNTIL_UNSEAL, arrived]), /issuer/);

@@ -9,7 +9,7 @@ import { tempFolder } from "../../../../support/tempFolder";
 
 const RECENT = "2026-11-24T08:30:00.000Z";
 
-describe("reading the rehearsal's stack", () => {
+describe("reading the rehearsal's evidence", () => {
   const outputs = new Map<string, unknown>();
   const asStack = (stack: string) =>
     pulumi.runtime.setMocks(
@@ -36,7 +36,7 @@ describe("reading the rehearsal's stack", () => {
   const ask = (stack?: string, folder = tempFolder("project")) =>
     readRehearsal({ throwAway: false, ...(stack !== undefined && { stack }) }, folder);
 
-  it("is let off by the config alone: no name of a stack is the rehearsal's (F64)", async () => {
+  it("is skipped only with rehearsal.throwAway, and never because of the stack's name (F64)", async () => {
     for (const name of ["dev", "prod"]) {
       await asStack(name);
       assert.deepEqual(await ask(), { fault: `there is no rehearsal.${name}.evidence.json` });
@@ -50,13 +50,13 @@ describe("reading the rehearsal's stack", () => {
     assert.match(JSON.stringify(await ask("organization/openbao-migration/lab")), /does not exist/);
   });
 
-  it("gives its evidence", async () => {
+  it("returns the evidence that the rehearsal's stack exports", async () => {
     await asStack("prod");
     const view = await ask("o/openbao-migration/dev");
     assert.deepEqual(view, { stack: "o/openbao-migration/dev", evidence: evidence(RECENT) });
   });
 
-  it("takes the file of rehearse --like with any backend, and of two rehearsals the newer", async () => {
+  it("uses the evidence file of rehearse --like, and prefers the newer of that file and the stack's evidence", async () => {
     await asStack("prod");
     const [folder, file] = [tempFolder("project"), "rehearsal.prod.evidence.json"];
     const older = evidence("2026-11-24T08:00:00.000Z");
@@ -68,7 +68,7 @@ describe("reading the rehearsal's stack", () => {
     assert.ok("file" in (await ask("o/openbao-migration/dev", folder))!);
   });
 
-  it("takes neither another stack's file, nor one that was edited or cut off (F64)", async () => {
+  it("rejects the evidence file of another stack, and a file that was edited or truncated (F64)", async () => {
     await asStack("prod");
     const folder = tempFolder("project");
     const text = JSON.stringify(evidence(RECENT));
@@ -81,26 +81,26 @@ describe("reading the rehearsal's stack", () => {
     assert.match(await faultWith("prod", text.slice(0, 99)), /cannot be read as JSON/);
   });
 
-  it("says why there is none, and ends nothing: the other findings are shown beside it", async () => {
+  it("returns the reason, and does not throw, if the stack is missing or exports no evidence", async () => {
     await asStack("prod");
     const fault = async (stack: string) => ((await ask(stack)) as { fault: string }).fault;
     assert.match(await fault("gone"), /^there is no \S+\. Stack gone: the stack's outputs cannot be read: ./);
     assert.match(await fault("empty"), /exports no evidence/);
   });
 
-  it("finds the stack in a backend from before projects had folders, which knows its name alone", async () => {
+  it("finds the stack by its bare name in an old Pulumi backend that has no folders for projects", async () => {
     await asStack("prod");
     outputs.set("old", { evidence: evidence(RECENT) });
     const view = await ask("organization/openbao-migration/old");
     assert.deepEqual(view, { stack: "organization/openbao-migration/old", evidence: evidence(RECENT) });
-    // Of another organization or project the name alone may be another stack.
+    // For another organization or project, the bare name may belong to a different stack.
     for (const stack of ["o/openbao-migration/old", "organization/other/old"]) {
       const { fault } = (await ask(stack)) as { fault: string };
       assert.match(fault, /the stack's name is "old" alone: set that, or upgrade the backend's state$/);
     }
   });
 
-  it("refuses the stack itself as its own rehearsal (F64)", async () => {
+  it("refuses a stack that names itself as its rehearsal (F64)", async () => {
     await asStack("prod");
     const view = async (stack: string) => (await ask(stack)) as { fault: string };
     assert.match((await view("prod")).fault, /this stack itself/);
@@ -109,8 +109,8 @@ describe("reading the rehearsal's stack", () => {
   });
 });
 
-describe("config rehearsal", () => {
-  it("is a stack's name, plain or with project and organization, and an age", () => {
+describe("the config key rehearsal", () => {
+  it("accepts a plain or fully qualified stack name, and rejects bad names, bad ages and a stack with throwAway", () => {
     for (const stack of ["dev", "org/openbao-migration/dev", "a.b_c-d"])
       assert.equal(parseConfig({ stage: "network", rehearsal: { stack } }).ok, true, stack);
     for (const stack of ["", "-dev", "a b", "../dev", "a/b/c/d", "x\ny", "$(id)"])

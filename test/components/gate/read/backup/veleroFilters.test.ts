@@ -13,7 +13,7 @@ describe("the filters of a Velero Backup", () => {
       }
   });
 
-  it("leave out a Secret by its resource or by its labels", () => {
+  it("exclude a Secret by its resource type or by its labels", () => {
     const other = { matchLabels: { app: "shop" } };
     for (const spec of [
       { excludedResources: ["secrets"] },
@@ -30,7 +30,7 @@ describe("the filters of a Velero Backup", () => {
       ]);
   });
 
-  it("keep a Secret that none of them concerns", () => {
+  it("include a Secret that no filter excludes", () => {
     const own = { matchLabels: { app: "openbao" } };
     const labels = { app: "openbao", "velero.io/exclude-from-backup": "false" };
     for (const spec of [

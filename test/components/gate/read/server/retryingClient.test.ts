@@ -21,11 +21,11 @@ describe("the gate's client for OpenBao", () => {
   const stall = () => undefined;
   const cut = (response: http.ServerResponse) => void response.destroy();
 
-  it("asks again after a request that is never answered", async () => {
+  it("retries a request that is never answered", async () => {
     assert.equal((await ask(1, stall, 0)).status, 200);
   });
 
-  it("asks again after connections that are cut, if it may", async () => {
+  it("retries after a connection is cut, but only if it has time for retries", async () => {
     assert.equal((await ask(2, cut, 3000)).status, 200);
     await assert.rejects(ask(1, cut, 0), /socket hang up/);
   });

@@ -12,7 +12,7 @@ const textOf = (...command: string[]) =>
   readHandler({}, {}, { exec: { command } }, () => Promise.resolve({}));
 const shell = (script: string) => textOf("/bin/sh", "-c", script);
 
-describe("a probe's command that fails on a standby", () => {
+describe("the search for a probe command that fails on a standby", () => {
   for (const [script, expected] of [
     [`wget -qO /dev/null "${HEALTH}?sealedcode=200&uninitcode=200"`, true],
     ["curl -ksf $BAO_ADDR/v1/sys/health >/dev/null 2>&1 || exit 1", true],
@@ -29,17 +29,17 @@ describe("a probe's command that fails on a standby", () => {
     ["wget -qO- http://openbao-active:8200/v1/sys/health", false],
     ["bao status; [ $? -ne 1 ]", false],
   ] as const)
-    it(`is ${expected ? "" : "not "}${JSON.stringify(script)}`, async () =>
+    it(`does ${expected ? "" : "not "}match ${JSON.stringify(script)}`, async () =>
       assert.equal(rejectsStandby(await shell(script), true), expected));
 
-  it("is also recognised without a shell", async () =>
+  it("also matches a wget of sys/health that runs without a shell", async () =>
     assert.equal(rejectsStandby(await textOf("wget", "-q", "--spider", HEALTH), false), true));
 
-  it("is not assumed if a sidecar takes the address from a variable", () =>
+  it("does not match a sidecar's probe that takes the address from a variable", () =>
     assert.equal(rejectsStandby("curl -f $BAO_ADDR/v1/sys/health", false), false));
 });
 
-describe("a hook that waits until the server is unsealed", () => {
+describe("the search for a hook that waits until the server is unsealed", () => {
   for (const [script, expected] of [
     ["[ -s /k ] || exit 0\nuntil bao status > /dev/null 2>&1; do\n bao write sys/unseal key=@/k\ndone", true],
     ["while ! vault status -tls-skip-verify\ndo sleep 1; done", true],
@@ -61,6 +61,6 @@ describe("a hook that waits until the server is unsealed", () => {
     ["until bao status -address=http://other:8200; do sleep 1; done", false],
     ["until a; do ".repeat(5000), false],
   ] as const)
-    it(`is ${expected ? "" : "not "}${JSON.stringify(script.slice(0, 70))}`, async () =>
+    it(`does ${expected ? "" : "not "}match ${JSON.stringify(script.slice(0, 70))}`, async () =>
       assert.equal(waitsForUnseal(await shell(script)), expected));
 });

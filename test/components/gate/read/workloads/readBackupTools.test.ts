@@ -19,7 +19,7 @@ async function foundWith(objects: Readonly<Record<string, object | undefined>>):
 
 const annotated = (key: string, value: string): object => ({ metadata: { annotations: { [key]: value } } });
 
-describe("backup tools that have no pod between two backups (F89)", () => {
+describe("the check volume-users, for backup tools that have no pod between two backups (F89),", () => {
   for (const [tool, path, key, value] of [
     ["K8up", POD, "k8up.io/backupcommand", "tar -C /openbao/data -cf - ."],
     ["K8up", CLAIM, "k8up.io/backup", "true"],
@@ -29,7 +29,7 @@ describe("backup tools that have no pod between two backups (F89)", () => {
     ["Stash", CLAIM, "stash.appscode.com/backup-blueprint", "files"],
     ["KubeStash", STATEFUL_SET, "blueprint.kubestash.com/name", "files"],
   ] as const)
-    it(`names ${tool} by ${key}, without its value`, async () => {
+    it(`names ${tool} by the annotation ${key}, without printing the annotation's value`, async () => {
       const found = await foundWith({ [path]: annotated(key, value) });
       assert.ok(
         found.startsWith(tool) && found.endsWith(`(annotation ${key})`) && !found.includes(value),
@@ -37,7 +37,7 @@ describe("backup tools that have no pod between two backups (F89)", () => {
       );
     });
 
-  it("leaves out other volumes, a claim that opts out, and Raft snapshots", async () => {
+  it("ignores backups of other volumes, a claim that opts out, and hooks that take Raft snapshots", async () => {
     for (const objects of [
       { [POD]: annotated("backup.velero.io/backup-volumes", "audit,metadata") },
       { [POD]: annotated("pre.hook.backup.velero.io/command", JSON.stringify(SNAPSHOT)) },
@@ -53,7 +53,7 @@ describe("backup tools that have no pod between two backups (F89)", () => {
       /^K8up .*\(Schedule nightly\), VolSync .*\(ReplicationSource bao\)$/,
     ));
 
-  it("needs no permission to list those", async () => {
+  it("adds no finding if listing K8up Schedules and VolSync ReplicationSources is forbidden", async () => {
     const fixture = standaloneFixture();
     for (const path of [SCHEDULES, SOURCES])
       fixture.kube.answer("get", path, () => {
@@ -62,7 +62,7 @@ describe("backup tools that have no pod between two backups (F89)", () => {
     assert.equal(await gateFindings(fixture), await gateFindings(standaloneFixture()));
   });
 
-  it("names a hook of a Velero Backup only if it selects the server, and takes no snapshot", async () => {
+  it("names a hook of a Velero Backup only if the hook selects the server and takes no Raft snapshot", async () => {
     const withHook = (hook: object): Promise<string> =>
       foundWith({
         [`${VELERO}/backups/daily`]: {

@@ -5,7 +5,7 @@ import { initialises } from "../../../../../components/gate/read/workloads/scrip
 const runsInit = async (...command: string[]) =>
   (await readScripts({ containers: [{ command }] }, () => Promise.resolve({}))).some(initialises);
 
-describe("gate: Jobs that initialise (I2)", () => {
+describe("the search for Jobs that initialise OpenBao (I2)", () => {
   for (const command of [
     ["bao", "operator", "init"],
     ["sh", "-c", "bao operator init; bao operator init -status"],
@@ -14,7 +14,7 @@ describe("gate: Jobs that initialise (I2)", () => {
     ["sh", "-c", "bao operator init -status=false"],
     ["sh", "-c", "curl -X PUT $BAO_ADDR/v1/sys/init"],
   ]) {
-    it(`sees that ${JSON.stringify(command)} does`, async () =>
+    it(`matches the command ${JSON.stringify(command)}`, async () =>
       assert.equal(await runsInit(...command), true));
   }
 
@@ -26,7 +26,7 @@ describe("gate: Jobs that initialise (I2)", () => {
     ["sh", "-c", "curl -s $BAO_ADDR/v1/sys/init | jq .initialized"],
     ["cat", "/keys/vault-init"],
   ]) {
-    it(`sees that ${JSON.stringify(command)} does not`, async () =>
+    it(`does not match the command ${JSON.stringify(command)}`, async () =>
       assert.equal(await runsInit(...command), false));
   }
 });
