@@ -9,7 +9,9 @@ import { MUTATIONS } from "./mutations";
 const PARTS = ["components", "rehearsal", "test", "docs", "index.ts", "config.ts", "program.cjs"];
 const SETTINGS = ["package.json", "package-lock.json", "tsconfig.json", "Pulumi.yaml", "README.md"];
 
-/** Without its guard a wait may go on for ever: that is no red test. */
+/**
+ * Without its guard, a wait may never end. A run that exceeds this limit does not count as a failing test.
+ */
 const RUN_MS = 120_000;
 
 interface Ran {
@@ -22,7 +24,7 @@ interface Report {
   readonly failures: readonly Ran[];
 }
 
-describe("positive controls: the suite turns red once a guard is gone", () => {
+describe("the tests catch a known bug when its guard is removed from the code:", () => {
   let project: string;
   const green = new Map<string, Report>();
 
@@ -34,7 +36,7 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
   });
   after(() => rmSync(project, { recursive: true, force: true }));
 
-  it("for each known bug", () => {
+  it("the list of mutations covers every known bug", () => {
     const upstream = ["#1965", "#1964", "#1982", "#1985", "#1996", "#2028"];
     const others = [
       "openbao#2466",
@@ -81,7 +83,7 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
       }
     });
 
-  /** The tests of one file that guard something here, with every guard in place. */
+  /** Runs, once for each file and with every guard in place, the tests that the mutations select. */
   function whole(test: string): Report {
     const all = MUTATIONS.filter((one) => one.test === test).map(({ red }) => `(?:${red.source})`);
     const seen = green.get(test) ?? run(test, all.join("|"));
@@ -89,7 +91,7 @@ describe("positive controls: the suite turns red once a guard is gone", () => {
     return seen;
   }
 
-  /** @throws Error when the tests did not run: a file that does not even load is no red test. */
+  /** @throws Error if the tests did not run. A file that does not load does not count as a failing test. */
   function run(test: string, grep: string): Report {
     const mocha = join(PROJECT_ROOT, "node_modules/mocha/bin/_mocha");
     const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
@@ -112,7 +114,7 @@ function titles(tests: readonly Ran[]): string[] {
   return tests.map(({ fullTitle }) => fullTitle);
 }
 
-/** A test that found something wrong; not one that hung, or that met code which is broken without the guard. */
+/** Returns false for a test that timed out, or that failed only because the mutation broke the code. */
 function isVerdict({ err }: Ran): boolean {
   return err.code !== "ERR_MOCHA_TIMEOUT" && !/\b(Type|Reference|Syntax)Error\b/.test(err.stack ?? "");
 }

@@ -1,4 +1,5 @@
-// Each case is a new command that takes a short cut. The compiler or the linter has to reject it.
+// Each case is a line of a new command that bypasses a safeguard. The compiler or the linter has to reject
+// it.
 import { ESLint } from "eslint";
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -42,8 +43,8 @@ const DO_NOT_LINT = [
   "export const { remove } = ctx.kube;",
 ];
 
-describe("a new command that sends a key to a pod's name, or writes without the Lease", () => {
-  it("does not compile", () => {
+describe("a new command that sends a key to an unverified pod, or writes without the Lease,", () => {
+  it("is rejected by the compiler", () => {
     const project = tempFolder("new-command");
     for (const part of ["components", "package.json", "tsconfig.json"])
       cpSync(join(PROJECT_ROOT, part), join(project, part), { recursive: true });
@@ -55,7 +56,7 @@ describe("a new command that sends a key to a pod's name, or writes without the 
     assert.deepEqual(rejected, DO_NOT_COMPILE, stdout);
   });
 
-  it("does not lint", async () => {
+  it("is rejected by the linter", async () => {
     const allowed = [
       START[2]!,
       'export { runOnCluster } from "./commandContext";',
@@ -65,8 +66,8 @@ describe("a new command that sends a key to a pod's name, or writes without the 
   });
 });
 
-describe("a file of the core", () => {
-  it("cannot import the gate, the command line or a single delivery", async () => {
+describe("a source file of the core", () => {
+  it("is rejected by the linter if it imports the gate, the command line or a specific delivery", async () => {
     const lines = ["release/deliveryOf", "gate/gate", "cli/terminal", "release/flux/fluxApply"].map(
       (path) => `export * from "../${path}";`,
     );
@@ -75,7 +76,7 @@ describe("a file of the core", () => {
 });
 
 describe("a step's input", () => {
-  it("cannot be passed where an undeclared field is optional", async () => {
+  it("is rejected by the linter if it is passed to a function with an optional field that the step has not declared", async () => {
     const lines = [
       'declare const ctx: import("../run/step").StepContext<"git">;',
       "declare function read(from: { release: string; git?: object; strict?: boolean }): void;",
