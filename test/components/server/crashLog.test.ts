@@ -137,7 +137,10 @@ describe("the timeout error for a pod that is missing or does not start", () => 
   let count = 0;
   const warn = (fixture: StepFixture, involvedObject: object, reason: string, message: string) =>
     fixture.kube.put(`${EVENTS}/e${++count}`, {
-      ...{ type: "Warning", involvedObject, reason, message },
+      type: "Warning",
+      involvedObject,
+      reason,
+      message,
       lastTimestamp: new Date(count * 1000).toISOString(),
     });
   const withPod = (spec: object, status: object) => {
@@ -177,8 +180,11 @@ describe("the timeout error for a pod that is missing or does not start", () => 
       const fixture = withPod({ nodeName: "node-1" }, { phase: "Pending" });
       const lastTimestamp = new Date(Date.now() - seconds * 1000).toISOString();
       fixture.kube.put("/api/v1/namespaces/openbao/events/moving", {
-        ...{ type: "Warning", involvedObject: OWN, lastTimestamp },
-        ...{ reason: "FailedAttachVolume", message: "Multi-Attach error for volume" },
+        type: "Warning",
+        involvedObject: OWN,
+        lastTimestamp,
+        reason: "FailedAttachVolume",
+        message: "Multi-Attach error for volume",
       });
       assert.equal(/Multi-Attach/.test(await toldBy(fixture, answer)), isShown);
     }

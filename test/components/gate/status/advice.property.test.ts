@@ -31,9 +31,20 @@ const RUNS = 400;
 const TARGET = { stack: "prod", context: "eu" };
 
 const UNTOUCHED: Scenario = {
-  ...{ delivery: "flux", seal: "secret", replicas: 3, stage: "network", forward: 0, back: 0 },
-  ...{ diedInStep: false, asksForRollback: false, mode: undefined, pending: undefined, server: undefined },
-  ...{ unreadable: undefined, configFault: undefined, hazard: undefined },
+  delivery: "flux",
+  seal: "secret",
+  replicas: 3,
+  stage: "network",
+  forward: 0,
+  back: 0,
+  diedInStep: false,
+  asksForRollback: false,
+  mode: undefined,
+  pending: undefined,
+  server: undefined,
+  unreadable: undefined,
+  configFault: undefined,
+  hazard: undefined,
 };
 
 /** States for which the advice was once wrong. Every run tries them, however short it is. */

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { runPhases } from "../../../../components/steps/runStep";
 import { roll } from "../../../../components/steps/cutover/roll";
+import { LIVE_COPY } from "../../../../components/steps/cutover/runMigrateJob";
 import {
   JOBS,
   RAFT_VALUES,
@@ -75,7 +76,7 @@ describe("step roll (hazards I4, I40)", () => {
   });
 
   it("keeps a Raft copy on which a server has run, if the file storage has not changed since (F68)", async () => {
-    const { fixture, acts } = scaled(jobsEnd(silent(flipped()), 26, {}));
+    const { fixture, acts } = scaled(jobsEnd(silent(flipped()), LIVE_COPY, {}));
     assert.equal((await fixture.run(roll)).result, "done");
     assert.deepEqual(acts, ["0", "openbao-raft-carry", "1"]);
   });
@@ -164,7 +165,7 @@ describe("step roll refuses before it writes", () => {
 
 describe("step roll, when it runs again after it was done,", () => {
   it("does not scale three servers down because openbao-0 gives no answer, which would cost the quorum (F1)", async () => {
-    const fixture = jobsEnd(new StepFixture("roll").release(RAFT_VALUES, true), 26, {});
+    const fixture = jobsEnd(new StepFixture("roll").release(RAFT_VALUES, true), LIVE_COPY, {});
     fixture.statefulSet(3, "rev-2").pod0("rev-1");
     for (const step of ["carry", "roll", "follower-2"]) await fixture.done(step);
     fixture.servers["openbao-0"] = { ...fixture.servers["openbao-0"]!, up: false };
