@@ -104,8 +104,8 @@ wait $!`;
     assert.deepEqual([code, result["why"]], [30, "too large"], output.slice(-2000));
   });
 
-  it("fails on a dangling symbolic link, which step file-copy would have found beforehand", () => {
-    symlinkSync("/nowhere", join(script.data, "audit/current"));
-    assert.equal(carried().code, 30);
+  it("copies the entries although the user has dangling symbolic links beside and between them", () => {
+    for (const link of ["audit/current", "sys/policy/link"]) symlinkSync("/nowhere", join(script.data, link));
+    assert.equal(carried().code, 0);
   });
 });
