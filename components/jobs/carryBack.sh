@@ -11,6 +11,7 @@
 # Marker files in $KEEP, in the order in which they are written
 #   outgoing/         The new file storage.
 #   outgoing.folders  The names of OpenBao's own folders in it.
+#   outgoing.deleted  The entries outside OpenBao's own places that were deleted on Raft, if there are any.
 #   returning         The new file storage is verified and on the disk. It lists the number of entries, and the folders to exchange.
 # It reads carried, carried.sum and carried.raft (carry.sh), guard (guardFiles.sh), and file-tables/
 # (trialBack.sh).
@@ -34,8 +35,18 @@ drop_unchanged_outside_entries() (
     while IFS= read -r path; do [ ! -e "$DATA/$path" ] || printf './%s\0' "$path"; done | xargs -0 -r rm -f
 ) 2> /dev/null
 
+# Writes the marker outgoing.deleted. Without it, the files of these entries would stay, and the entries would come back.
+record_deleted_outside_entries() {
+  [ -f "$KEEP/carried.manifest" ] || return 0
+  outside_lines "$KEEP/carried.manifest" | manifest_paths |
+    awk 'FILENAME == ARGV[1] { on_raft[$0]; next } !(("./" $0) in on_raft)' "$WORK/files.list" - > "$WORK/deleted"
+  [ -s "$WORK/deleted" ] || return 0
+  cp "$WORK/deleted" "$KEEP/outgoing.deleted"
+  flush "$KEEP/outgoing.deleted"
+}
+
 carry_back() {
-  rm -rf "$KEEP/outgoing"
+  rm -rf "$KEEP/outgoing" "$KEEP/outgoing.deleted"
   [ -f "$DATA/vault.db" ] && ! has_guard || return 0
   ! sha256sum -c "$KEEP/carried.sum" > /dev/null 2>&1 || return 0
   require_no_server "$EXIT_SERVER_RUNNING"
@@ -62,12 +73,17 @@ carry_back() {
   write_manifest "$FILES" "$WORK/files.manifest" &
   cp -R "$FILES" "$KEEP/outgoing" 2> /dev/null || { rm -rf "$KEEP/outgoing" && finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'; }
   wait "$!"
+  # exchange.sh needs this list. The search runs while the sync waits for the disk.
+  (cd "$DATA" && list_between_entries) > "$WORK/users.files" &
+  search_pid=$!
   flush_volume &
   write_manifest "$KEEP/outgoing" "$WORK/outgoing.manifest"
   wait "$!"
+  wait "$search_pid" || rm -f "$WORK/users.files"
   entry_count=$(wc -l < "$WORK/outgoing.manifest")
   cmp -s "$WORK/files.manifest" "$WORK/outgoing.manifest" && [ "$entry_count" -eq "$(find "$FILES" -type f -name '_*' | wc -l)" ] ||
     { rm -rf "$KEEP/outgoing" && finish "$EXIT_COPY_FAILED" '{"problem":"copy-to-volume-differs"}'; }
+  record_deleted_outside_entries
   # The marker file `returning` lists the number of entries, and then the top-level folders of the old and the
   # new file storage, which exchange.sh exchanges.
   { echo "$entry_count" && manifest_paths "$WORK/outgoing.manifest" "$WORK/source.manifest" | cut -d/ -f1 | sort -u; } > "$KEEP/returning.partial"

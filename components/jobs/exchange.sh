@@ -4,7 +4,7 @@
 # in place, and keeps a server from starting on a mixture of both stores. After a crash, the exchange can simply run
 # again, also if an earlier release has begun it, which renamed whole top-level folders.
 #
-# Marker files in $KEEP: it reads returning and outgoing.folders (carryBack.sh), and empties outgoing/.
+# Marker files in $KEEP: it reads returning, outgoing.folders and outgoing.deleted (carryBack.sh), and empties outgoing/.
 
 NEW=$KEEP/outgoing
 OLD=$ASIDE/file-storage
@@ -62,32 +62,50 @@ return_file() {
   put_in_place "$1" 2> /dev/null || echo "A file that is not a storage entry could not be moved back, and stays in $OLD."
 }
 
-# Calls return_file for the path $1 unless it is an entry. For a folder, it does so with everything in it.
-return_unless_entry() {
-  if [ -L "$1" ]; then
-    return_file "$1"
-  elif [ -d "$1" ]; then
-    case ${1##*/} in *..*) return_file "$1" ;; *) for_each_child "$1" return_unless_entry ;; esac
-  else
-    case ${1##*/} in _*..* | [!_]*) return_file "$1" ;; *) [ -f "$1" ] || return_file "$1" ;; esac
-  fi
+# Moves the user's files that lay between the old entries back to their paths. carryBack.sh has listed them, unless this run
+# only completes the exchange of an earlier one.
+return_files_between_entries() {
+  [ -f "$WORK/users.files" ] || (cd "$OLD" && list_between_entries) > "$WORK/users.files"
+  while IFS= read -r line; do
+    path=$OLD/${line#./}
+    # The final dot keeps a line break at the end of the name.
+    exists "$path" || { path=$(printf '%s.' "$path" | tr '\001' '\n') && path=${path%.}; }
+    ! exists "$path" || return_file "$path"
+  done < "$WORK/users.files"
 }
 
-# Moves the user's files that lay between the old entries of the own folder $1 back to their paths. They are rare, and find
-# is much faster than the shell at showing that there are none.
-return_users_files() {
-  # An earlier release moved the whole folder aside.
+# An earlier release moved the whole own folder $1 aside. This function moves back what is not in OpenBao's own places.
+return_other_children() {
   (cd "$OLD" && split_children "$1")
-  while IFS= read -r path; do ! exists "$OLD/${path%/}" || return_file "$OLD/${path%/}"; done < "$WORK/other.children"
-  [ "$(cd "$OLD/$1" && find_between_entries 2> /dev/null | wc -l)" -eq 0 ] || return_unless_entry "$OLD/$1"
+  while IFS= read -r path; do
+    case $path in
+      # split_children does not list a name with a line break.
+      */'?') for named in "$OLD/$1"/*"$LINE_BREAK"* "$OLD/$1"/.*"$LINE_BREAK"*; do ! exists "$named" || return_file "$named"; done ;;
+    esac
+    ! exists "$OLD/${path%/}" || return_file "$OLD/${path%/}"
+  done < "$WORK/other.children"
 }
+
+# Moves the entries outside OpenBao's own places that were deleted on Raft to $ASIDE/deleted-on-raft.
+set_deleted_entries_aside() (
+  [ -f "$KEEP/outgoing.deleted" ] && cd "$DATA" || exit 0
+  while IFS= read -r path; do
+    [ -f "./$path" ] || continue
+    target=$ASIDE/deleted-on-raft/$path
+    mkdir -p "${target%/*}" && mv -f "./$path" "$target" || { echo "An entry that was deleted on Raft could not be set aside." && continue; }
+    # File storage would list an empty folder as a key.
+    folder=./$path
+    while folder=${folder%/*} && rmdir "$folder"; do :; done
+    flush "${target%/*}" "$folder" || exit
+  done < "$KEEP/outgoing.deleted" 2> /dev/null
+)
 
 exchange_own_folder() {
   if [ -d "$NEW/$1" ] || ! grep -qxF "$1" "$KEEP/outgoing.folders"; then
     [ -e "$OLD/$1" ] || set_old_entries_aside "$1"
   fi
   [ ! -d "$NEW/$1" ] || install_new_entries "$1"
-  [ ! -d "$OLD/$1" ] || return_users_files "$1"
+  [ ! -d "$OLD/$1" ] || return_other_children "$1"
 }
 
 # Outside OpenBao's own folders, outgoing/ has only the entries that were written on Raft.
@@ -103,5 +121,7 @@ exchange() {
     if ! is_own_folder "$name"; then exchange_other_path "$name"; elif [ "$name" != core ]; then exchange_own_folder "$name"; fi
   done < "$WORK/exchanged"
   exchange_own_folder core
+  return_files_between_entries
+  set_deleted_entries_aside
   flush "$DATA" "$ASIDE" "$OLD" "$KEEP/rolled-back" "$NEW"
 }

@@ -97,6 +97,8 @@ build_isolated_view() {
 filter_crash_leftovers() {
   while IFS= read -r temp; do
     inside=${temp#"$1"/}
+    # A file outside OpenBao's own places may be the user's, and is never reported as damaged.
+    ! grep -qxF -e "$inside" "$OUTSIDE" 2> /dev/null || continue
     case ${inside#namespaces/*/} in
       core/plugin-catalog/* | sys/token/roles/*) ;;
       core/* | sys/expire/* | sys/token/*) printf '%s\n' "$temp" && continue ;;

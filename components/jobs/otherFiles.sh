@@ -36,6 +36,11 @@ holds_copy() {
   return 1
 }
 
+has_outside_entries() {
+  while IFS= read -r name; do [ "./$name" != "$1" ] || return 0; done < "$WORK/outside.names"
+  return 1
+}
+
 describe_on_data_volume() {
   if is_reserved_name "${1#./}"; then
     return 0
@@ -43,9 +48,14 @@ describe_on_data_volume() {
     print_other copy "$1"
   elif is_own_folder "${1#./}" && [ ! -L "$1" ] && [ -d "$1" ]; then
     ! has_users_files "${1#./}" || print_other mixed "$1"
-  else
-    ! is_unexpected "$1" || print_other other "$1"
+  elif is_unexpected "$1"; then
+    if has_outside_entries "$1"; then print_other mixed "$1"; else print_other other "$1"; fi
   fi
+}
+
+# OpenBao 2.6 itself writes the entries in workflows/.
+describe_outside_entries() {
+  [ "$1" = ./workflows ] || ! has_outside_entries "$1" || print_other entries "$1"
 }
 
 describe_on_audit_volume() {
@@ -53,17 +63,25 @@ describe_on_audit_volume() {
   if [ -f "$1/core/_keyring" ]; then print_other copy "$1"; elif is_unexpected "$1"; then print_other other "$1"; fi
 }
 
-# Prints the JSON field for the volume $1 in the current folder, or nothing if it has no other files. Copies come first.
+# Prints the JSON field $1 with the lines that the function $2 prints for the current folder, or nothing if there are none.
+# Copies come first.
+print_field() {
+  for_each_child . "$2" | sort | awk -v field="$1" -v most="$MOST_NAMES" '
+    NR <= most { items = items (NR > 1 ? "," : "") "{\"name\":\"" substr($0, length($1) + 2) "\",\"kind\":\"" $1 "\"}" }
+    END { if (NR > 0) printf "\"%s\":{\"count\":%d,\"first\":[%s]}\n", field, NR, items }'
+}
+
+# Prints the JSON field for the volume $1 in the current folder, or nothing if it has no other files.
 describe_volume() {
   [ ! -f /job/logs ] || sed -n "s|^$1/||p" /job/logs >> "$WORK/expected.files"
-  for_each_child . "describe_on_$1_volume" | sort | awk -v volume="$1" -v most="$MOST_NAMES" '
-    NR <= most { items = items (NR > 1 ? "," : "") "{\"name\":\"" substr($0, length($1) + 2) "\",\"kind\":\"" $1 "\"}" }
-    END { if (NR > 0) printf "\"%s\":{\"count\":%d,\"first\":[%s]}\n", volume, NR, items }'
+  print_field "$1" "describe_on_$1_volume"
 }
 
 # Prints the JSON field otherFiles, preceded by a comma, or nothing if no volume has other files.
 other_files_fact() {
   {
+    cut -d/ -f1 "$OUTSIDE" | sort -u > "$WORK/outside.names"
+    (cd "$DATA" && print_field entries describe_outside_entries) || true
     (cd "$DATA" && cp "$OUTSIDE" "$WORK/expected.files" && on_volume find_between_entries > "$WORK/between" && describe_volume data) || true
     [ -z "${AUDIT:-}" ] || (cd "$AUDIT" && : > "$WORK/expected.files" && describe_volume audit) || true
   } 2> /dev/null | awk '{ fields = fields (NR > 1 ? "," : "") $0 } END { if (NR > 0) printf ",\"otherFiles\":{%s}", fields }'

@@ -17,7 +17,7 @@
 #
 # Marker files in $KEEP: it reads and then moves aside promoting and carried* (carry.sh), returning
 # (carryBack.sh), and fresh and setting-aside (setOldRaftAside.sh). It removes guard, lock, incoming/,
-# outgoing/, outgoing.folders and file-tables/. It never prints the name of an entry.
+# outgoing/, outgoing.folders, outgoing.deleted and file-tables/. It never prints the name of an entry.
 set -eu
 # shellcheck source=prelude.sh
 . /job/prelude.sh
@@ -128,7 +128,7 @@ fi
 # file), and its unfinished copies, which may have filled the volume (hazard F33).
 if cmp -s "$KEEP/guard" "$DATA/vault.db"; then rm -f "$DATA/vault.db"; fi
 if cmp -s "$KEEP/lock" "$DATA/core/_migration"; then rm -f "$DATA/core/_migration"; fi
-rm -rf "$KEEP/incoming" "$KEEP/guard" "$KEEP/lock" "$KEEP/outgoing" "$KEEP/outgoing.folders" "$KEEP/file-tables"
+rm -rf "$KEEP/incoming" "$KEEP/guard" "$KEEP/lock" "$KEEP/outgoing" "$KEEP/outgoing.folders" "$KEEP/outgoing.deleted" "$KEEP/file-tables"
 mkdir -p "$ASIDE" || finish "$EXIT_NO_SPACE" '{"problem":"no-space"}'
 move_aside "$DATA/vault.db"
 move_aside "$DATA/raft"

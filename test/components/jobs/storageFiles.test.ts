@@ -13,7 +13,7 @@ import {
   truncateSync,
 } from "node:fs";
 import { join } from "node:path";
-import { outsideOwnPlaces } from "../../../components/openbao/storageEntries/ownPlaces";
+import { outsideOwnPlaces, OWN_NAMES } from "../../../components/openbao/storageEntries/ownPlaces";
 import type { OtherFiles } from "../../../components/run/otherFiles";
 import {
   ASIDE,
@@ -78,17 +78,31 @@ const OUTSIDE = [
   ".hidden/_key",
   "backups/_key",
   "core/_keyring.bak",
+  ...[
+    "core/_keyring_bak",
+    "core/backup/_keyring",
+    "sys/unknown/_key",
+    `myapp/${MOUNT}/_k`,
+    `logical2/${MOUNT}/_k`,
+  ],
+  ...["raw/_db", "raw/_written", "core/backup/_auth.temp", "logs/deep/er/_key"],
 ];
 const IN_COPIES = [
   ...["before-upgrade/core/_keyring", "before-upgrade/sys/_a", "backups/2025/core/_keyring"],
-  ...["core.bak/_keyring", "core.bak/_seal-config", "logical.old/99999999-9c2b-4f3d-8a57-6b1e2c3d4f50/_a"],
+  ...["core.bak/_keyring", "core.bak/_seal-config", `logical.old/${MOUNT}/_db`],
   ...[`saved/secrets/${MOUNT}/_db`, `logical/${MOUNT}.bak/_db`, "old/policy/_default", "old/token/_salt"],
 ];
 const TEXTS = [
   ...["logs/_index.html", "logs/a..b", "logs/_line\nbreak", 'it\'s "a" $(name)/_x', "\u001b[2J\n/_x", "-rf"],
   ...["store.tar", "audit/audit.log", "audit/audit.log.1.gz", "audit/2025/_index.html", "audit/log..1"],
   ...["logical/README", "logical/_notes.txt", "sys/line\nbreak", ".cache/_x"],
-  ...[`logical/${MOUNT}/README`, `logical/${MOUNT}/_a..b`, `logical/${MOUNT}/old..1/_x`, "sys/policy/a\nb"],
+  ...[
+    `logical/${MOUNT}/README`,
+    `logical/${MOUNT}/_a..b`,
+    `logical/${MOUNT}/old..1/_x`,
+    "sys/policy/a\nb",
+    "sys/policy/c\n",
+  ],
 ];
 const LINKS = {
   dangling: "/nowhere",
@@ -100,7 +114,7 @@ const LINKS = {
   [`logical/${MOUNT}/link`]: "/nowhere",
 };
 const HUGE = "dumps/_huge";
-const CLOSED = ["private", "audit/private"];
+const CLOSED = ["private", "audit/private", "sys/backup"];
 const OF_USER = [...OUTSIDE, ...IN_COPIES, ...TEXTS, ...Object.keys(LINKS), ...CLOSED, HUGE, "logs/_empty"];
 
 needs("Linux").describe("the rule that says which files are storage entries", function () {
@@ -198,11 +212,11 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
             "copy before-upgrade/",
             "mixed audit/",
             "mixed logical/",
+            "mixed logs/",
             "mixed sys/",
             "other -rf",
             "other .cache/",
             "other ?[2J?/",
-            "other dangling",
           ],
         ],
       );
@@ -223,6 +237,62 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       [volume.read("custom/core/_key"), volume.read(`${ASIDE}/file-storage/custom/core/_key`)],
       [entry("on Raft"), FILE],
     );
+  });
+
+  it("has the same names of OpenBao's own places in the scripts as in the program", () => {
+    const script = readFileSync(join(volume.scripts, "storageFiles.sh"), "utf8");
+    const lists = [...script.matchAll(/^((?:CORE|SYS)_\w+)='(.*)'$/gm)].map(([, name, value]) => [
+      name,
+      value,
+    ]);
+    assert.deepEqual(Object.fromEntries(lists), OWN_NAMES);
+  });
+
+  it("keeps, in a rollback, what was changed, added and deleted on Raft under names that the rule does not know", () => {
+    volume.write(filled(["sys/unknown/gone/_key", "workflows/_gone"], FILE));
+    mkdirSync(at("sys/empty"));
+    complete(CARRY);
+    const writes = filled(["sys/unknown/_key", "sys/unknown/_new", "core/_unknown"], entry("on Raft"));
+    serveFromRaft(writes);
+    volume.put("vault.db", volume.read("vault.db").replace(/^.*gone.*\n/gm, ""));
+    complete(KEEP_WRITES);
+    for (const [path, text] of Object.entries(writes)) assert.equal(volume.read(path), text, path);
+    assert.deepEqual(
+      ["sys/unknown/gone", "workflows", "sys/empty"].filter((path) => volume.has(path)),
+      ["sys/empty"],
+    );
+    assert.equal(volume.read(`${ASIDE}/deleted-on-raft/workflows/_gone`), FILE);
+  });
+
+  it("does not search the old file storage again after a rollback has set it aside", () => {
+    complete(CARRY);
+    serveFromRaft({});
+    const find = `case $(pwd -P) in */file-storage*) : > $DATA/searched ;; esac; PATH=/usr/bin:/bin exec find "$@"`;
+    complete(KEEP_WRITES, { fakes: { find } });
+    assert.deepEqual([volume.has("searched"), volume.has(`logical/${MOUNT}/README`)], [false, true]);
+  });
+
+  describe("with a folder that has the content of one mount", () => {
+    const inFolder = (folder: string, text: string): Entries =>
+      filled(
+        ["id/_salt", "id/versions/a/_1", "id/versions/b/_1"].map((path) => `${folder}/${path}`),
+        text,
+      );
+    const copied = (): string[] => listed("carried.manifest").filter((path) => path.startsWith("kv-backup/"));
+    beforeEach(() => volume.write({ ...inFolder(`logical/${MOUNT}`, FILE), "kv-backup/README": "text" }));
+
+    it("does not migrate the folder if a file in it equals the mount's entry", () => {
+      volume.write(inFolder("kv-backup", FILE));
+      complete(CARRY);
+      assert.deepEqual(copied(), []);
+    });
+
+    it("migrates the folder, through a single link, if only the names are equal", () => {
+      volume.write(inFolder("kv-backup", entry("encrypted again")));
+      complete(CARRY);
+      const isLink = lstatSync(join(volume.dir, "work/view/kv-backup/id")).isSymbolicLink();
+      assert.deepEqual([copied().length, isLink], [3, true]);
+    });
   });
 
   it("copies again if an entry outside OpenBao's own folders was written after a copy on which no server has run", () => {
@@ -287,13 +357,21 @@ needs("Linux").describe("the list of the files that only the first server has", 
     });
   beforeEach(() => {
     [volume, audit] = [new FakeVolume(), new FakeVolume()];
-    volume.write({ "audit/audit.log": "text", "lost+found/#12": "text", "custom/_key": FILE });
+    volume.write({ "audit/audit.log": "text", "lost+found/#12": "text", "workflows/_key": FILE });
     audit.write({ "volume/today/audit.log": "text", "volume/lost+found/#12": "text" });
   });
 
   it("is absent if the volumes hold only entries, current audit logs and lost+found", () => {
     const { code, result } = run();
     assert.deepEqual([code, result["otherFiles"]], [0, undefined]);
+  });
+
+  it("names the folders whose files are migrated, and does not say of such a folder as a whole that it stays behind", () => {
+    volume.write({ "custom/_key": FILE, "old/_key": FILE, "old/README": "text" });
+    assert.deepEqual(run().result["otherFiles"], {
+      entries: { count: 2, first: ["custom/", "old/"].map((name) => ({ name, kind: "entries" })) },
+      data: { count: 1, first: [{ name: "old/", kind: "mixed" }] },
+    });
   });
 
   it("includes a folder with a rotated log, and an empty folder", () => {

@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { textAt } from "../../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { openEntries, type OpenedEntries } from "../../../components/openbao/storageEntries/openEntries";
+import { outsideOwnPlaces } from "../../../components/openbao/storageEntries/ownPlaces";
 import { unfitKeys } from "../../../components/openbao/fileStorageNames";
 import { differenceNames } from "../../../components/openbao/inventory/compareInventory";
 import { ISSUER } from "./survey/fillIdentity";
@@ -170,6 +171,11 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
   it("finds no storage key on Raft that file storage could not hold", () => {
     assert.ok(keysOnRaft.length > 500, `Raft has only ${keysOnRaft.length} entries.`);
     assert.deepEqual(unfitKeys(keysOnRaft), []);
+  });
+
+  it("finds no storage key outside the places that the Jobs know as OpenBao's own, apart from workflows/", () => {
+    const outside = keysOnRaft.filter(outsideOwnPlaces([])).filter((key) => !key.startsWith("workflows/"));
+    assert.deepEqual(outside, []);
   });
 
   it("finds that the rollback keeps everything, and that the OIDC issuer of the old file storage appears again", () => {

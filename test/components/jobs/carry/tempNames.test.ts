@@ -16,7 +16,7 @@ const ENTRIES = [
 const LEFTOVERS = {
   "logical/m1/_cut.temp": '{"Value":"b2',
   "logical/m1/_one.temp": WHOLE,
-  "core/_new.temp": WHOLE,
+  "core/_root-key.temp": WHOLE,
   "sys/expire/id/database/creds/app/_l1.temp": WHOLE,
   "namespaces/n1/sys/token/id/_h1.temp": WHOLE,
 };

@@ -56,6 +56,15 @@ describe("step file-copy, with files that are not storage entries", () => {
     assert.doesNotMatch(tidy.said.join(), /not storage entries/);
   });
 
+  it("says that files which look like entries are migrated", async () => {
+    const entries = { count: 1, first: [{ name: "kv-backup/", kind: "entries" }] };
+    const fixture = jobsEnd(running(), 0, { ...copied, otherFiles: { entries } });
+    await fixture.run(fileCopy);
+    const said = fixture.said.join(" ").replace(/\s+/g, " ");
+    assert.match(said, /look like storage entries.* They are migrated.* They are in: "kv-backup\/"/);
+    assert.doesNotMatch(said, /neither migrates/);
+  });
+
   for (const [mode, mounted] of [
     ["ReadWriteOnce", true],
     ["ReadWriteOncePod", false],
