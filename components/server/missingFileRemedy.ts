@@ -14,7 +14,7 @@ import { ownValues, type ReleaseName } from "../release/release";
 
 /** A file that a new pod lacks. */
 export interface MissingFile {
-  readonly kind: "log" | "plugin" | "file";
+  readonly kind: "log" | "plugin" | "file" | "folder";
   readonly path: string;
   /** True for an audit log that the server does not create itself. */
   readonly mustExist?: boolean | undefined;
@@ -44,7 +44,10 @@ export function missingFileRemedy(
   set: V1StatefulSet,
   missing: readonly MissingFile[],
 ): RemedyPart[] {
+  const hasPlugin = missing.some(({ kind }) => kind === "plugin");
   const files = [...new Map(missing.map((file) => [file.path, file])).values()]
+    // The init container that provides a plugin also creates its folder.
+    .filter(({ kind }) => kind !== "folder" || !hasPlugin)
     .slice(0, MOST_SHOWN_FILES)
     .map((file) => (NOT_LITERAL.test(file.path) ? { ...file, path: "/FOLDER/FILE" } : file));
   const additions = files.map((file) => additionsFor(set, file));
@@ -71,6 +74,7 @@ function preparation(set: V1StatefulSet, pod: string, { kind, path }: MissingFil
   const container = serverContainer(set.spec?.template.spec?.containers)?.name ?? "openbao";
   const save = (as: string) => kubectl(["cp", "-c", container, `${pod}:${path}`, `./${as}`]);
   const name = posix.basename(path);
+  if (kind === "folder") return [];
   if (kind === "file") {
     const secret = nameFor("file", path);
     return [
@@ -101,7 +105,7 @@ function additionsFor(set: V1StatefulSet, { kind, path, mustExist, sha256 }: Mis
       volumeMounts: [{ name, mountPath: path, subPath: "file", readOnly: true }],
     };
   }
-  const folder = posix.dirname(path);
+  const folder = kind === "folder" ? path : posix.dirname(path);
   const { kind: place, mount, volume } = placeOf(set, path);
   // The init container gets a new emptyDir if it could not write to the volume that has the path.
   const canPrepare =

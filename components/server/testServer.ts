@@ -68,6 +68,10 @@ export interface TestServerRun extends Pick<
    * is still running. Its result is what it has logged after "@facts". @default false
    */
   readonly isDeletedEarly?: boolean;
+  /** The init containers that have failed or hung in an earlier attempt. @default none */
+  readonly failedInits?: readonly string[];
+  /** Throws a better refusal, if it knows why the test server has exited with this message. @default none */
+  readonly explainExit?: ((pod: TestPodContent, said: string) => Promise<void>) | undefined;
 }
 
 /** A running test server on a copy of the data. */
@@ -81,10 +85,14 @@ export interface RunningTestServer {
   readonly waitForLogLine: (line: string, seconds: number) => Promise<unknown>;
 }
 
-/** What the pod of a running test server has, compared with a real server's pod. */
-export interface RunningTestPod extends RunningTestServer {
+export type RunningTestPod = RunningTestServer & TestPodContent;
+
+/** What the pod of a test server has, compared with a real server's pod. */
+export interface TestPodContent {
   /** The server's sidecars and init containers that do not run in this pod. */
   readonly leftOut: readonly string[];
+  /** Those of them that are left out because they have failed or hung in an earlier attempt. */
+  readonly failedInits: readonly string[];
   /** The server's volumes that the test server does not have. */
   readonly unmounted: readonly string[];
   readonly hasLogged: (line: string) => boolean;
@@ -214,6 +222,8 @@ export async function runTestServer<T>(
       next = { ...copy, job: withLessMemory(job) };
     } else {
       refuseRejectedConfig(ctx, end);
+      if (end.exitCode === SERVER_ENDED)
+        await copy.explainExit?.(contentOf(copy, loggedLines), String(end.facts["said"]));
       refuseFailed(ctx, end, copy);
       return { facts: { ...end.facts, onDisk: job.memory === true ? undefined : true }, found: await opened };
     }
@@ -270,14 +280,18 @@ async function withoutStuckInit(
   const name = containers.run.find((one) => one === stuck?.name || prefixedName(one) === stuck?.name);
   if (name === undefined || job.trial === undefined) throw error;
   const code = stuck?.state?.terminated?.exitCode;
+  const where = job.trial.newServer
+    ? "which has the empty volumes of a new server"
+    : "where it may not write to the server's volumes";
   ctx.log(
-    `the server's init container "${name}" ${code === undefined ? "did not end" : `ended with exit code ${code}`} in the pod of the ${copy.name}, where it may not write to the server's volumes. The ${copy.name} runs again without it`,
+    `the server's init container "${name}" ${code === undefined ? "did not end" : `ended with exit code ${code}`} in the pod of the ${copy.name}, ${where}. The ${copy.name} runs again without it`,
   );
   const run = containers.run.filter((one) => one !== name);
   return {
     ...copy,
     job: { ...job, trial: { ...job.trial, containers: run } },
     containers: { run, leftOut: [...containers.leftOut, name] },
+    failedInits: [...(copy.failedInits ?? []), name],
   };
 }
 
@@ -300,10 +314,11 @@ async function jobFailureOrThrow(error: unknown, ended: Promise<JobResult>): Pro
  */
 async function waitForRunningCopy(
   ctx: StepContext,
-  { name, job, port, containers, unmounted }: TestServerRun,
+  copy: TestServerRun,
   loggedLines: ReadonlySet<string>,
   over: AbortSignal,
 ): Promise<RunningTestPod> {
+  const { name, job, port } = copy;
   const pod = await waitForTestServerPod(ctx, job.name);
   const findLine = (line: string) => {
     over.throwIfAborted();
@@ -313,8 +328,14 @@ async function waitForRunningCopy(
   };
   const waitForLogLine = (line: string, seconds: number) =>
     until(`the ${name}'s Job to log "${line}"`, seconds, () => findLine(line), LOG_POLL_MS);
-  const hasLogged = (line: string) => loggedLines.has(line);
-  return { pod, bao: ctx.bao(pod, port), waitForLogLine, hasLogged, leftOut: containers.leftOut, unmounted };
+  return { pod, bao: ctx.bao(pod, port), waitForLogLine, ...contentOf(copy, loggedLines) };
+}
+
+function contentOf(
+  { containers, unmounted, failedInits = [] }: TestServerRun,
+  loggedLines: ReadonlySet<string>,
+): TestPodContent {
+  return { leftOut: containers.leftOut, failedInits, unmounted, hasLogged: (line) => loggedLines.has(line) };
 }
 
 function refuseFailed({ input }: StepContext<"trial">, result: JobResult, copy: TestServerRun): void {

@@ -18,6 +18,7 @@ import {
   type TestServerRun,
   type RunningTestPod,
   type RunningTestServer,
+  type TestPodContent,
 } from "./testServer";
 import { readUnsealMethod } from "./unseal/unseal";
 import { provenKey } from "./unseal/provenKey";
@@ -42,7 +43,9 @@ export interface LeadTest {
   /** The lines for jobs/testFiles.sh. */
   readonly fileTests: readonly string[];
   /** Is called before anybody has to unseal the test server. */
-  judgeFiles(running: RunningTestPod): void;
+  judgeFiles(pod: TestPodContent): void;
+  /** Is called if the test server has exited, with its last message. */
+  judgeExit(pod: TestPodContent, said: string): Promise<void>;
   /** Is called at the first start of the test server. */
   judgeMounts(running: RunningTestPod, token: Credential): Promise<void>;
 }
@@ -189,7 +192,8 @@ async function planCopy<T>(
     memory,
     node: options.node,
   });
-  return { name: "trial", job, ...pod, isDeletedEarly: true };
+  const explainExit = options.lead?.judgeExit.bind(options.lead);
+  return { name: "trial", job, ...pod, isDeletedEarly: true, explainExit };
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { V1Container } from "@kubernetes/client-node";
 import { posix } from "node:path";
 import { rollback } from "../../config/commands";
+import type { RemedyPart } from "../../config/remedy";
 import { serverContainer } from "../../cluster/serverContainer";
 import { placeOf, type PathPlace } from "../../jobs/pathPlace";
 import { TRIAL, TRIAL_SOURCE } from "../../jobs/stepJobs";
@@ -15,12 +16,14 @@ import type { OpenBao } from "../../openbao/openBaoClient";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import type { StepContext } from "../../run/step";
 import { missingFileRemedy, MOST_SHOWN_FILES } from "../../server/missingFileRemedy";
-import { TestFailed, type RunningTestPod } from "../../server/testServer";
+import { TestFailed, type RunningTestPod, type TestPodContent } from "../../server/testServer";
 import type { LeadTest } from "../../server/trialRun";
 import { clean } from "../../text/text";
 import type { Need, ServerNeeds } from "./serverNeeds";
 
-/** Matches the command line of a hook or sidecar that may create a file or a folder. */
+const UNCHANGED = "The server keeps running, and nothing was migrated";
+const ALLOW_DOWNLOAD = `If a NetworkPolicy allows its download only to the servers' pods, also allow the pod with the label app=${TRIAL}.`;
+/** Matches the command line of a hook or container that may create a file or a folder. */
 const CREATES_FILES = /\b(?:mkdir|cp|mv|ln|tar|install|wget|curl)\b/;
 
 /**
@@ -29,8 +32,10 @@ const CREATES_FILES = /\b(?:mkdir|cp|mv|ln|tar|install|wget|curl)\b/;
  */
 export async function needsDigest(
   { kube, input }: StepContext,
-  { isNewServer, needs }: ServerNeeds,
+  { set, isNewServer, needs: all }: ServerNeeds,
 ): Promise<string | undefined> {
+  // Every trial shows that the server starts with a plugin_directory that is not on its own volumes.
+  const needs = all.filter(({ kind, path }) => kind !== "folder" || placeOf(set, path).kind === "server");
   if (needs.length === 0) return undefined;
   const tested = needs.map(({ kind, path, sha256, mount }) => [kind, path, sha256, mount?.storage].join(" "));
   const digester = new Digester(await inventoryKey(kube, input.namespace));
@@ -58,18 +63,21 @@ export class LeadProver implements LeadTest {
       ? { prepared: volumes.flatMap(({ mount }) => mount?.name ?? []) }
       : undefined;
     this.downloadsPlugins = server.downloadsToVolume;
-    const tests = this.files().flatMap((need) =>
-      [this.testOf(need), this.testOnFirstServer(need) ?? []].flat(),
-    );
+    // In another image, only the test of its file shows whether a plugin that does not load is missing.
+    const tested = ctx.input.jobImage === undefined ? this.files() : needs;
+    const tests = tested.flatMap((need) => [this.testOf(need), this.testOnFirstServer(need) ?? []].flat());
     this.fileTests = [...new Set(tests.filter((test) => !test.includes("\n")))];
   }
 
   /** @throws Refused if the pod lacks a file that the running server has */
-  judgeFiles(running: RunningTestPod): void {
+  judgeFiles(running: TestPodContent): void {
     // A Job that is repeated has another pod.
     this.doubts.clear();
-    const fails = (test: string): boolean => running.hasLogged(`@lacks ${this.fileTests.indexOf(test)}`);
+    this.refuseFailedInit(running);
+    const fails = (test: string): boolean => this.fails(test, running);
     const missing = this.files().filter((need) => {
+      // Only some versions of OpenBao need the folder itself, which judgeExit finds out.
+      if (need.kind === "folder") return false;
       const onFirst = this.testOnFirstServer(need);
       // A connection whose file the running server lacks, too, does not work today.
       if (onFirst !== undefined && fails(onFirst)) return false;
@@ -80,25 +88,38 @@ export class LeadProver implements LeadTest {
     this.refuse(missing, running);
   }
 
+  /** @throws Refused if the test server has exited because it lacks plugin_directory, as OpenBao 2.6 does */
+  async judgeExit(pod: TestPodContent, said: string): Promise<void> {
+    const { needs } = this.server;
+    const folder = needs.find(({ kind }) => kind === "folder");
+    if (folder === undefined || !this.fails(this.testOf(folder), pod) || !/plugin/i.test(said)) return;
+    this.refuseFailedInit(pod);
+    const doubt = this.doubt(folder, pod, true);
+    if (doubt !== undefined)
+      throw new TestFailed(
+        `the test server does not start without its plugin_directory ${clean(folder.path)}, which its pod lacks: ${doubt}. ${UNCHANGED}`,
+        "I52",
+        [
+          ...this.rollbackFirst(),
+          "Provide that folder in the image or with an init container. If you have set the config key trial.containers, list that container there. If you have set jobImage, that image needs the folder, too.",
+        ],
+      );
+    const plugins = needs.filter(({ kind }) => kind === "plugin");
+    const deadBefore = await deadOn(this.liveServer(), await this.ctx.token(), plugins);
+    this.refuse([folder, ...plugins.filter((one) => !deadBefore.includes(one))], pod);
+  }
+
   /** @throws Refused if a mount answers on the running server, but not on the test server */
   async judgeMounts(running: RunningTestPod, token: Credential): Promise<void> {
     const plugins = this.server.needs.filter(({ mount }) => mount !== undefined);
-    const deadOn = async (bao: OpenBao, needs: readonly Need[]): Promise<Need[]> => {
-      const dead = await deadMounts(
-        bao,
-        token,
-        needs.flatMap(({ mount }) => mount ?? []),
-      );
-      return needs.filter(({ mount }) => dead.some(({ path }) => path === mount?.path));
-    };
     const working = await workingMounts(
       running.bao,
       token,
       plugins.flatMap(({ mount }) => mount ?? []),
     );
     const failing = plugins.filter(({ mount }) => !working.some((one) => one === mount));
-    const dead = await deadOn(running.bao, failing);
-    const deadBefore = await deadOn(this.ctx.bao(`${this.ctx.input.release}-0`), failing);
+    const dead = await deadOn(running.bao, token, failing);
+    const deadBefore = await deadOn(this.liveServer(), token, failing);
     for (const need of plugins.filter((one) => !deadBefore.includes(one))) {
       const isUnclear = failing.includes(need) && !dead.includes(need);
       const doubt = isUnclear
@@ -126,6 +147,14 @@ export class LeadProver implements LeadTest {
     return all.length;
   }
 
+  private liveServer(): OpenBao {
+    return this.ctx.bao(`${this.ctx.input.release}-0`);
+  }
+
+  private fails(test: string, { hasLogged }: TestPodContent): boolean {
+    return hasLogged(`@lacks ${this.fileTests.indexOf(test)}`);
+  }
+
   private files(): Need[] {
     return this.server.needs.filter(({ mount }) => mount === undefined);
   }
@@ -133,6 +162,7 @@ export class LeadProver implements LeadTest {
   /** Returns the line for jobs/testFiles.sh. */
   private testOf({ kind, path, mustExist }: Need): string {
     if (kind === "plugin") return `program ${path}`;
+    if (kind === "folder") return `folder ${path}`;
     if (kind === "file" || mustExist === true) return `file ${path}`;
     // The test pod mounts these volumes read-only.
     const isReadOnly = ["shared", "node"].includes(placeOf(this.server.set, path).kind);
@@ -142,17 +172,18 @@ export class LeadProver implements LeadTest {
   /** Returns the test that shows whether the running server has a mount's file, if the Job can see that. */
   private testOnFirstServer({ kind, path }: Need): string | undefined {
     const { kind: place, mount } = placeOf(this.server.set, path);
-    if (kind === "log" || place !== "server" || mount?.name !== "data") return undefined;
+    if (kind === "log" || kind === "folder" || place !== "server" || mount?.name !== "data") return undefined;
     return `file ${posix.join(TRIAL_SOURCE, mount.subPath ?? "", posix.relative(mount.mountPath, path))}`;
   }
 
   /** Returns the reason why the result of a need's test does not hold for a real server, if there is one. */
-  private doubt(need: Need, running: RunningTestPod, hasFailed: boolean): string | undefined {
+  private doubt(need: Need, running: TestPodContent, hasFailed: boolean): string | undefined {
     const { set, isNewServer, downloadsToVolume } = this.server;
     const { kind, mount } = placeOf(set, need.path);
     const isOtherImage = this.ctx.input.jobImage !== undefined;
     if (need.path.includes("\n")) return "a path with a line break cannot be tested";
-    if (isOtherImage && (kind === "container" || (hasFailed && need.mount !== undefined)))
+    const hasFile = need.isDownloaded === true || !this.fails(this.testOf(need), running);
+    if (isOtherImage && (kind === "container" || (hasFailed && need.mount !== undefined && hasFile)))
       return "the trial runs in jobImage, and not in the server's image";
     if (!hasFailed)
       return kind === "node" && isNewServer
@@ -166,41 +197,89 @@ export class LeadProver implements LeadTest {
     if (this.untriedMaker(need, running) !== undefined) return undefined;
     const maker = this.absentMaker(need, running.leftOut);
     if (maker !== undefined) return `${maker}, which may provide it, did not run in the trial`;
-    if (need.kind === "log" || need.mount !== undefined || this.testOnFirstServer(need) !== undefined)
-      return undefined;
+    if (need.kind === "log" || need.kind === "folder" || need.mount !== undefined) return undefined;
+    if (this.testOnFirstServer(need) !== undefined) return undefined;
     return "the trial's pod lacks that file, and it is not known whether the running server has it";
   }
 
   /** Returns the hook or container that may create the file in a real pod, and that the test pod lacks. */
-  private absentMaker({ path }: Need, leftOut: readonly string[]): string | undefined {
+  private absentMaker({ kind, path }: Need, leftOut: readonly string[]): string | undefined {
     const pod = this.server.set.spec?.template.spec;
-    const mayCreate = (words: readonly string[] = []): boolean =>
-      CREATES_FILES.test(words.join(" ")) && words.join(" ").includes(posix.basename(posix.dirname(path)));
+    const place = placeOf(this.server.set, path);
+    const folder = kind === "folder" ? path : posix.dirname(path);
+    const mayCreate = (words: readonly string[] = [], at = folder): boolean =>
+      CREATES_FILES.test(words.join(" ")) && words.join(" ").includes(posix.basename(at));
     if (mayCreate(serverContainer(pod?.containers)?.lifecycle?.postStart?.exec?.command))
       return "the postStart hook";
-    const isAbsentWriter = (one: V1Container): boolean =>
-      leftOut.includes(one.name) && canWrite(one, placeOf(this.server.set, path));
+    const isMaker = ({ command = [], args = [], volumeMounts = [] }: V1Container): boolean => {
+      // A container may mount the volume at another path than the server does.
+      const own = volumeMounts.filter(({ name }) => name === place.mount?.name);
+      const inside = posix.relative(place.mount?.mountPath ?? "/", folder);
+      const folders = [folder, ...own.map(({ mountPath }) => posix.join(mountPath, inside))];
+      return folders.some((at) => mayCreate([...command, ...args], at));
+    };
     const { inits, sidecars } = helperContainers(pod);
-    const makers = [
-      ...inits,
-      ...sidecars.filter(({ command = [], args = [] }) => mayCreate([...command, ...args])),
-    ];
-    const name = makers.find(isAbsentWriter)?.name;
-    return name === undefined ? undefined : `the container ${name}`;
+    const maker = [...inits, ...sidecars].find(
+      (one) => leftOut.includes(one.name) && canWrite(one, place) && isMaker(one),
+    );
+    return maker && `the container ${maker.name}`;
   }
 
-  private untriedMaker({ path }: Need, { leftOut }: RunningTestPod): string | undefined {
+  /** @throws Refused if an init container has failed on an empty volume on which a new server needs a file */
+  private refuseFailedInit({ failedInits }: TestPodContent): void {
+    const { set, needs } = this.server;
+    const places = needs.map(({ path }) => placeOf(set, path)).filter(({ kind }) => kind === "server");
+    const failed = helperContainers(set.spec?.template.spec).inits.find(
+      (one) => failedInits.includes(one.name) && places.some((place) => canWrite(one, place)),
+    );
+    if (failed === undefined) return;
+    throw new TestFailed(
+      `a new server would not start: its init container ${failed.name} failed or did not end in the trial, where it had empty volumes like every new server. ${UNCHANGED}`,
+      "I52",
+      [
+        ...this.rollbackFirst(),
+        `Change that container in your Helm values, so that it also succeeds on an empty volume. ${ALLOW_DOWNLOAD}`,
+        `${deliveryInfo(this.ctx.input).applyValues} Do not restart the server: the migration does that when it is safe.`,
+        "If the container can only work in a real server's pod, list the containers that the trial should run in the config key trial.containers, and leave this one out.",
+      ],
+    );
+  }
+
+  private untriedMaker({ path }: Need, { leftOut }: TestPodContent): string | undefined {
     const { set, untriedInits } = this.server;
     return helperContainers(set.spec?.template.spec)
       .inits.filter((one) => canWrite(one, placeOf(set, path)))
       .find(({ name }) => leftOut.includes(name) && untriedInits.includes(name))?.name;
   }
 
+  /** A container that is left out may provide a file although its command does not show that, for example with a script. */
+  private leftOutAdvice({ failedInits }: TestPodContent): string[] {
+    return [
+      ...failedInits.map(
+        (name) =>
+          `The init container ${name} failed in the trial. If it provides the file, make it work there instead. ${ALLOW_DOWNLOAD}`,
+      ),
+      ...(this.ctx.input.trial?.containers === undefined
+        ? []
+        : [
+            "Add each init container that provides such a file to the config key trial.containers, or the trial does not run it.",
+          ]),
+    ];
+  }
+
+  private rollbackFirst(): RemedyPart[] {
+    if (this.ctx.input.step === "trial") return [];
+    return [
+      "Roll back first, so that you can change the release. That does not restart the server:",
+      rollback("keep-writes"),
+    ];
+  }
+
   private subject(): string {
     return this.server.isNewServer ? "a new server" : "the server's next pod";
   }
 
-  private refuse(missing: readonly Need[], running: RunningTestPod): void {
+  private refuse(missing: readonly Need[], running: TestPodContent): void {
     if (missing.length === 0) return;
     const { input } = this.ctx;
     const { set, pluginDirectory } = this.server;
@@ -209,31 +288,37 @@ export class LeadProver implements LeadTest {
         ? "without a plugin_directory in the server config"
         : `from plugin_directory ${clean(pluginDirectory)}`;
     const found = missing.map(({ kind, user, path }) =>
-      kind === "plugin" ? `${user} does not load ${directory}` : `${user} cannot open ${clean(path)}`,
+      kind === "folder"
+        ? `OpenBao does not start without its plugin_directory ${clean(path)}`
+        : `${user} ${kind === "plugin" ? `does not load ${directory}` : `cannot open ${clean(path)}`}`,
     );
     const isLostAtRestart = missing.some(({ path }) => placeOf(set, path).kind !== "server");
     const [failedInit] = missing.flatMap((need) => this.untriedMaker(need, running) ?? []);
     throw new TestFailed(
       `${this.subject()} would lack a file that it needs: ${listed(found)}. ` +
-        `${isLostAtRestart ? "Do not restart the server, because its next pod would lack it, too" : "Each new server starts with empty volumes"}. The server keeps running, and nothing was migrated`,
+        `${isLostAtRestart ? "Do not restart the server, because its next pod would lack it, too" : "Each new server starts with empty volumes"}. ${UNCHANGED}`,
       "I52",
       [
-        ...(input.step === "trial"
-          ? []
-          : [
-              "Roll back first, so that you can change the release. That does not restart the server:",
-              rollback("keep-writes"),
-            ]),
+        ...this.rollbackFirst(),
         ...(failedInit === undefined
-          ? missingFileRemedy(input, set, missing)
+          ? [...missingFileRemedy(input, set, missing), ...this.leftOutAdvice(running)]
           : [
               `The init container ${failedInit} failed or did not run in the trial, and the running pod has never run it. Do not restart the server, because its next pod may not start at all.`,
-              `Correct that container in your Helm values, and add it to the config key trial.containers if you have set that. If a NetworkPolicy allows its download only to the servers' pods, also allow the pod with the label app=${TRIAL}.`,
+              `Correct that container in your Helm values, and add it to the config key trial.containers if you have set that. ${ALLOW_DOWNLOAD}`,
               deliveryInfo(input).applyValues,
             ]),
       ],
     );
   }
+}
+
+async function deadOn(bao: OpenBao, token: Credential, needs: readonly Need[]): Promise<Need[]> {
+  const dead = await deadMounts(
+    bao,
+    token,
+    needs.flatMap(({ mount }) => mount ?? []),
+  );
+  return needs.filter(({ mount }) => dead.some((one) => one === mount));
 }
 
 function canWrite({ volumeMounts = [] }: V1Container, { mount }: PathPlace): boolean {

@@ -95,6 +95,8 @@ export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promi
         needs.push(...(found?.plugins ?? []).map((one) => ofPlugin(mount, one)));
     }
   }
+  if (pluginDirectory !== undefined && !downloads)
+    needs.push({ kind: "folder", user: "the setting plugin_directory", path: pluginDirectory });
   const isOnOwnVolume = (path: string): boolean => placeOf(set, path).kind === "server";
   const downloadsToVolume =
     isNewServer && downloads && pluginDirectory !== undefined && isOnOwnVolume(pluginDirectory);

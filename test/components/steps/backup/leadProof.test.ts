@@ -192,7 +192,11 @@ describe("the trial migration and the audit devices (I52)", () => {
 
 describe("the trial migration and the plugins (I52)", () => {
   const COPIED = { api: plugin(), config: 'plugin_directory = "/plugins"', deadOn: ["trial"] };
-  const FETCH = { name: "fetch", command: ["wget"], volumeMounts: [PLUGINS] };
+  const FETCH = {
+    name: "fetch",
+    command: ["wget", "-P", "/out"],
+    volumeMounts: [{ ...PLUGINS, mountPath: "/out" }],
+  };
 
   it("refuses a mount that fails to load only on the test server, and names its plugin and plugin_directory", async () => {
     const { run } = await installed(COPIED);
@@ -262,6 +266,79 @@ describe("the trial migration and the plugins (I52)", () => {
   it("only warns about a missing plugin if jobImage is set, because that image lacks the files of the server's image", async () => {
     assert.equal((await (await installed(COPIED)).run({ jobImage: "tools" })).needsNotProven, 1);
   });
+
+  it("refuses a plugin whose file a volume lacks, even if jobImage is set", async () => {
+    const { run } = await installed({ ...COPIED, lacks: /^program / });
+    await refuses(run({ jobImage: "tools" }), "I52", /mount shelf\//);
+  });
+});
+
+describe("the trial migration and a plugin_directory that a new server lacks (I52)", () => {
+  const HAND_MADE = { config: 'plugin_directory = "/openbao/data/plugins"', lacks: /^folder / };
+  const NO_FOLDER = "Error creating KMS plugin catalog: expand plugin directory: lstat: no such file";
+
+  async function runUntilExit(installation: Installation, said = NO_FOLDER) {
+    const { run, ends } = await installed({ ...HAND_MADE, ...installation });
+    const whole = ends.log;
+    ends.log = (job) => `${whole(job).split("@start")[0]}@result 28 ${JSON.stringify({ start: 1, said })}`;
+    return run();
+  }
+
+  it("refuses with an init container that creates the folder, if the test server exits for that reason", async () => {
+    const refused = await refuses(
+      runUntilExit({}),
+      "I52",
+      /without its plugin_directory \/openbao\/data\/plugins/,
+    );
+    const [init] = valuesOf(refused)["extraInitContainers"]!;
+    assert.deepEqual(init?.command, ["mkdir", "-p", "/openbao/data/plugins"]);
+  });
+
+  it("refuses with an init container that provides the plugin, if one is mounted", async () => {
+    const refused = await refuses(runUntilExit({ api: plugin() }), "I52", /mount shelf\//);
+    assert.equal(valuesOf(refused)["extraInitContainers"]?.[0]?.command?.at(-2), SUM);
+  });
+
+  it("does not blame the folder if the test server exits for another reason", async () => {
+    await refuses(runUntilExit({}, "Error initializing core"), "I11");
+  });
+
+  it("passes without a warning if no plugin is mounted and the test server starts without the folder", async () => {
+    assert.equal((await (await installed(HAND_MADE)).run()).needsNotProven, undefined);
+  });
+});
+
+describe("the trial migration and an init container that it does not run (I52)", () => {
+  const LOG = { api: auditing("/openbao/data/trail/a.log"), lacks: /^log / };
+  const NONE = { trial: { containers: [] } };
+
+  async function withInit(command: string[], installation: Installation = LOG) {
+    const initContainers = [{ name: "prepare", command, volumeMounts: [DATA] }];
+    const found = await installed({ ...installation, pod: { initContainers } });
+    found.fixture.kube.patch(`${PODS}/openbao-0`, { spec: { initContainers } });
+    return found;
+  }
+
+  it("refuses a missing folder if the command of that container cannot create it", async () => {
+    const { run } = await withInit(["chown", "-R", "100", "/openbao/data"]);
+    await refuses(run(NONE), "I52", /cannot open \/openbao\/data\/trail.*mkdir.*trial\.containers/s);
+  });
+
+  it("only warns of a missing folder if the command of that container may create it", async () => {
+    const { run } = await withInit(["mkdir", "/openbao/data/trail"]);
+    assert.equal((await run(NONE)).needsNotProven, 1);
+  });
+
+  for (const [result, lacks] of Object.entries({ lacks: /^log /, has: /^$/ }))
+    it(`refuses if that container has failed on an empty volume, and the pod ${result} the folder`, async () => {
+      const command = ["sh", "-ec", "chown 100 /openbao/data/core; mkdir /openbao/data/trail"];
+      const { run, ends, jobs, said } = await withInit(command, { ...LOG, lacks });
+      const initContainerStatuses = [{ name: "prepare", state: { terminated: { exitCode: 1 } } }];
+      ends.status = () =>
+        jobs.length > 1 ? {} : { phase: "Failed", initContainerStatuses, containerStatuses: [] };
+      await refuses(run(), "I52", /a new server would not start.* prepare /);
+      assert.doesNotMatch(said(), /may not write/);
+    });
 });
 
 describe("the trial migration and the files of database connections (I52)", () => {
