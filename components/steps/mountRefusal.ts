@@ -1,5 +1,6 @@
 // The refusal for mounts that have worked before, and whose plugin does not run on a server now. The journal gets the
 // message, which has only ids and types. The paths may be confidential, so only the remedy on the screen has them.
+import { posix } from "node:path";
 import { bao, docsPath, kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
 import { redactLine } from "../jobs/start/podWarnings";
@@ -79,6 +80,7 @@ function reviveOn(pod: string, broken: readonly BrokenMount[], line = ""): Remed
       ]
     : [
         "To end the failures now, copy the plugin's executable FILE into the pod, and reload each mount:",
+        kubectl(["exec", pod, "--", "mkdir", "-p", posix.dirname(file)]),
         kubectl(["cp", "FILE", `${pod}:${file}`]),
         ...reloads,
       ];

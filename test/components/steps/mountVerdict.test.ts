@@ -129,7 +129,7 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
     assert.match(message, /failing NOW, because the failover test has made openbao-2 the leader/);
     assert.match(
       remedy,
-      /Log of openbao-2: .*no such file.*cp FILE openbao-2:\/openbao\/plugins\/shelf\n.*reload -namespace=team\/ -mounts=shelf\//s,
+      /Log of openbao-2: .*no such file.*exec openbao-2 -- mkdir -p \/openbao\/plugins\n.*cp FILE openbao-2:\/openbao\/plugins\/shelf\n.*reload -namespace=team\/ -mounts=shelf\//s,
     );
   });
 
