@@ -25,6 +25,8 @@ export interface Plugin {
   readonly sha256?: string | undefined;
   /** True if it comes from an OCI image that the server config declares. */
   readonly isFromImage?: boolean | undefined;
+  /** True if the catalog has no such plugin. A mount that is running keeps working until its next start. */
+  readonly isUnregistered?: boolean;
 }
 
 /** What the connections of one database engine need. */
@@ -70,7 +72,9 @@ export async function readPlugin(
 ): Promise<Plugin | undefined> {
   const query = version === "" ? "" : `?version=${encodeURIComponent(version)}`;
   const path = `/v1/sys/plugins/catalog/${type}/${encodePath(name)}${query}`;
-  const entry = at((await bao.request("GET", path, { token })).body, "data");
+  const { status, body } = await bao.request("GET", path, { token });
+  if (status === 404) return { name, isUnregistered: true };
+  const entry = at(body, "data");
   if (booleanAt(entry, "builtin") === true) return undefined;
   return {
     name,

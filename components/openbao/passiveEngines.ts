@@ -65,6 +65,8 @@ export interface Mount {
   readonly type: string;
   /** The type of a built-in engine or auth method, with "kv-v2" for that version. It is absent for a plugin of any name. */
   readonly builtIn?: string;
+  /** The checksum of the external plugin that it is running. */
+  readonly sha256?: string;
   /** The version of its plugin, if the mount names one. */
   readonly version?: string;
   /** True if the mount never changes external systems on its own. */
@@ -89,6 +91,7 @@ export async function listMounts(bao: OpenBao, token: Credential): Promise<Mount
           storage: `${storage}${folder}/${String(uuid)}`,
           type: String(type),
           ...(!pluginHash && { builtIn: isKv2 ? "kv-v2" : plainType }),
+          ...(typeof pluginHash === "string" && pluginHash !== "" && { sha256: pluginHash }),
           ...(typeof version === "string" && version !== "" && { version }),
           isQuiet: types.includes(plainType),
         });

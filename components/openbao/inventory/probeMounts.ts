@@ -9,7 +9,7 @@ import { PacedTasks, type Pacing } from "./pacedTasks";
 import type { ReadWindow } from "./readWindow";
 
 /** These are part of the server itself, which does not become active without them. */
-const SERVER_MOUNTS = /^(?:ns_)?(?:system|identity|cubbyhole|token)$/;
+export const SERVER_MOUNTS = /^(?:ns_)?(?:system|identity|cubbyhole|token)$/;
 
 const TABLES = [
   { kind: "mount", table: "sys/mounts", prefix: "" },

@@ -2,7 +2,7 @@
 // running server, and has the files that the mounts name.
 import type { V1Container } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { rollback } from "../../config/commands";
+import { bao, rollback } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
 import { serverContainer } from "../../cluster/serverContainer";
 import { placeOf, type PathPlace } from "../../jobs/pathPlace";
@@ -13,13 +13,15 @@ import { Digester } from "../../openbao/inventory/digester";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
 import type { Credential } from "../../openbao/keys/concealed";
 import type { OpenBao } from "../../openbao/openBaoClient";
+import type { Mount } from "../../openbao/passiveEngines";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import type { StepContext } from "../../run/step";
 import { missingFileRemedy, MOST_SHOWN_FILES } from "../../server/missingFileRemedy";
 import { TestFailed, type RunningTestPod, type TestPodContent } from "../../server/testServer";
 import type { LeadTest } from "../../server/trialRun";
 import { clean } from "../../text/text";
-import type { Need, ServerNeeds } from "./serverNeeds";
+import { acceptIds } from "../comparisonVerdict";
+import { pluginType, type Need, type ServerNeeds } from "./serverNeeds";
 
 const UNCHANGED = "The server keeps running, and nothing was migrated";
 const ALLOW_DOWNLOAD = `If a NetworkPolicy allows its download only to the servers' pods, also allow the pod with the label app=${TRIAL}.`;
@@ -50,7 +52,7 @@ export class LeadProver implements LeadTest {
   private readonly doubts = new Map<Need, string>();
 
   constructor(
-    private readonly ctx: StepContext,
+    private readonly ctx: StepContext<"trial" | "accepted">,
     private readonly server: ServerNeeds,
   ) {
     const { set, isNewServer, needs, pluginDirectory } = server;
@@ -111,7 +113,10 @@ export class LeadProver implements LeadTest {
 
   /** @throws Refused if a mount answers on the running server, but not on the test server */
   async judgeMounts(running: RunningTestPod, token: Credential): Promise<void> {
-    const plugins = this.server.needs.filter(({ mount }) => mount !== undefined);
+    const { needs, builtInMounts, readNeedOf } = this.server;
+    const plugins = needs.filter(({ mount }) => mount !== undefined);
+    for (const mount of await deadMounts(running.bao, token, builtInMounts))
+      plugins.push(await readNeedOf(mount));
     const working = await workingMounts(
       running.bao,
       token,
@@ -138,7 +143,7 @@ export class LeadProver implements LeadTest {
     const doubts = [...this.doubts].map(
       ([{ user, path }, why]) => `${user} needs ${clean(path)}, but ${why}`,
     );
-    const all = [...this.server.unread, ...doubts];
+    const all = [...this.server.untested, ...doubts];
     if (all.length === 0) return undefined;
     this.ctx.log(
       `it is not proven that ${this.subject()} has every file that it needs: ${listed(all)} [I52]`,
@@ -181,6 +186,7 @@ export class LeadProver implements LeadTest {
     const { set, isNewServer, downloadsToVolume } = this.server;
     const { kind, mount } = placeOf(set, need.path);
     const isOtherImage = this.ctx.input.jobImage !== undefined;
+    if (need.isUnregistered === true) return undefined;
     if (need.path.includes("\n")) return "a path with a line break cannot be tested";
     const hasFile = need.isDownloaded === true || !this.fails(this.testOf(need), running);
     if (isOtherImage && (kind === "container" || (hasFailed && need.mount !== undefined && hasFile)))
@@ -198,7 +204,8 @@ export class LeadProver implements LeadTest {
     const maker = this.absentMaker(need, running.leftOut);
     if (maker !== undefined) return `${maker}, which may provide it, did not run in the trial`;
     if (need.kind === "log" || need.kind === "folder" || need.mount !== undefined) return undefined;
-    if (this.testOnFirstServer(need) !== undefined) return undefined;
+    // The running pod may have the only copy of a database plugin, and no request can show that it is unused.
+    if (need.isInCatalog === true || this.testOnFirstServer(need) !== undefined) return undefined;
     return "the trial's pod lacks that file, and it is not known whether the running server has it";
   }
 
@@ -276,11 +283,12 @@ export class LeadProver implements LeadTest {
   }
 
   private subject(): string {
-    return this.server.isNewServer ? "a new server" : "the server's next pod";
+    return this.ctx.input.replicas > 1 ? "a new server" : "the server's next pod";
   }
 
   private refuse(missing: readonly Need[], running: TestPodContent): void {
     if (missing.length === 0) return;
+    this.refuseUnregistered(missing.filter(({ isUnregistered }) => isUnregistered === true));
     const { input } = this.ctx;
     const { set, pluginDirectory } = this.server;
     const directory =
@@ -307,14 +315,46 @@ export class LeadProver implements LeadTest {
               `Correct that container in your Helm values, and add it to the config key trial.containers if you have set that. ${ALLOW_DOWNLOAD}`,
               deliveryInfo(input).applyValues,
             ]),
+        ...this.acceptAdvice(missing),
       ],
     );
   }
+
+  private refuseUnregistered(needs: readonly Need[]): void {
+    if (needs.length === 0) return;
+    const register = (mount: Mount): RemedyPart =>
+      bao(
+        "plugin",
+        "register",
+        `-sha256=${mount.sha256 ?? "SHA256"}`,
+        "-command=FILE",
+        ...(mount.version === undefined ? [] : [`-version=${mount.version}`]),
+        pluginType(mount),
+        mount.type,
+      );
+    throw new TestFailed(
+      `a mount would stop working at the next start, because its plugin is not in the plugin catalog: ${listed(needs.map(({ user }) => user))}. ${UNCHANGED}`,
+      "I52",
+      [
+        "Do not restart the server. Register each plugin again, with the name of its file in plugin_directory in place of FILE:",
+        ...needs
+          .slice(0, MOST_SHOWN_FILES)
+          .flatMap(({ mount }) => (mount === undefined ? [] : [register(mount)])),
+        ...this.acceptAdvice(needs),
+      ],
+    );
+  }
+
+  private acceptAdvice(needs: readonly Need[]): RemedyPart[] {
+    const ids = [...new Set(needs.flatMap(({ id }) => id ?? []))].slice(0, MOST_SHOWN_FILES);
+    if (ids.length === 0) return [];
+    return ["If nobody needs these mounts, accept their ids instead:", acceptIds(this.ctx, ids)];
+  }
 }
 
-async function deadOn(bao: OpenBao, token: Credential, needs: readonly Need[]): Promise<Need[]> {
+async function deadOn(server: OpenBao, token: Credential, needs: readonly Need[]): Promise<Need[]> {
   const dead = await deadMounts(
-    bao,
+    server,
     token,
     needs.flatMap(({ mount }) => mount ?? []),
   );

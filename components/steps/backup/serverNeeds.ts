@@ -9,6 +9,10 @@ import { topLevel, type ServerConfig } from "../../openbao/config/configBlocks";
 import { trialSettings } from "../../openbao/config/loopbackConfig";
 import { auditDevices } from "../../openbao/config/serverConfig";
 import { downloadsPlugins, missingPaths, ownVolumes } from "../../openbao/config/volumePaths";
+import { shownId } from "../../openbao/inventory/compareInventory";
+import { Digester } from "../../openbao/inventory/digester";
+import { inventoryKey } from "../../openbao/inventory/inventoryStore";
+import { SERVER_MOUNTS } from "../../openbao/inventory/probeMounts";
 import {
   isLogFile,
   readAuditLogs,
@@ -19,6 +23,7 @@ import {
 } from "../../openbao/neededFiles";
 import { listMounts, type Mount } from "../../openbao/passiveEngines";
 import type { StepContext } from "../../run/step";
+import { OWN_FILES_CHECK } from "../../run/stepInput";
 import type { MissingFile } from "../../server/missingFileRemedy";
 import { serverConfig } from "../../server/renderedConfig";
 import { findPod, readStatefulSet } from "../../server/serverPods";
@@ -33,6 +38,12 @@ export interface Need extends MissingFile {
   readonly isDownloaded?: boolean;
   /** The mount of a plugin. It is tested with a request, and every other need by a test of its path. */
   readonly mount?: Mount;
+  /** The id of the mount that needs the file, as `inventory.accepted` takes it. */
+  readonly id?: string;
+  /** True for a plugin whose file the catalog names. */
+  readonly isInCatalog?: boolean;
+  /** True for a mounted plugin that the catalog no longer has. */
+  readonly isUnregistered?: boolean;
 }
 
 export interface ServerNeeds {
@@ -45,33 +56,48 @@ export interface ServerNeeds {
   /** The init containers that the running pod lacks or has in another form. Nothing shows yet that they work. */
   readonly untriedInits: readonly string[];
   readonly needs: readonly Need[];
-  /** What could not be read, in words. */
-  readonly unread: readonly string[];
+  /** The mounts that run a built-in plugin now. At their next start, they run an external one that has taken its name. */
+  readonly builtInMounts: readonly Mount[];
+  readonly readNeedOf: (mount: Mount) => Promise<Need>;
+  /** What could not be read or cannot be tested, in words. */
+  readonly untested: readonly string[];
 }
 
-export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promise<ServerNeeds> {
-  const { release, replicas, ownFilesWaived } = ctx.input;
+export async function readServerNeeds(ctx: StepContext<"ownFilesWaived" | "accepted">): Promise<ServerNeeds> {
+  const { release, namespace, replicas, ownFilesWaived, accepted = [] } = ctx.input;
   const [bao, token] = [ctx.bao(`${release}-0`), await ctx.token()];
-  const [set, pod, config, mounts, enabled] = await Promise.all([
+  const [set, pod, config, allMounts, enabled, key] = await Promise.all([
     readStatefulSet(ctx).then(withoutCopyContainer),
     findPod(ctx, `${release}-0`),
     serverConfig(ctx),
     listMounts(bao, token),
     readAuditLogs(bao, token),
+    inventoryKey(ctx.kube, namespace),
   ]);
+  const digester = new Digester(key);
+  const mounts = allMounts.filter(
+    (mount) => !SERVER_MOUNTS.test(mount.type) && !accepted.includes(idOf(digester, mount)),
+  );
   const isNewServer = replicas > 1 && ownFilesWaived !== true && !sealNeedsOwnVolume(config, set);
   const absolute = (path: string): string =>
     posix.resolve("/", serverContainer(set.spec?.template.spec?.containers)?.workingDir ?? "", path);
   const directory = topLevel(config, "plugin_directory");
   const pluginDirectory = typeof directory === "string" && directory !== "" ? absolute(directory) : undefined;
   const downloads = downloadsPlugins(config);
-  const ofPlugin = ({ path }: Mount, { name, command = name, sha256, isFromImage }: Plugin): Need => ({
+  const ofPlugin = (mount: Mount, { name, command, sha256, isFromImage }: Plugin): Need => ({
     kind: "plugin",
-    user: `mount ${clean(path)} (plugin ${clean(name)})`,
-    path: posix.join(pluginDirectory ?? "/openbao/plugins", command),
+    user: `mount ${clean(mount.path)} (plugin ${clean(name)})`,
+    path: posix.join(pluginDirectory ?? "/openbao/plugins", command ?? name),
+    id: idOf(digester, mount),
+    isInCatalog: command !== undefined,
     sha256,
     isDownloaded: downloads && isFromImage === true,
   });
+  const readNeedOf = async (mount: Mount): Promise<Need> => {
+    const { type: name, version = "" } = mount;
+    const plugin = await readPlugin(bao, token, { type: pluginType(mount), name, version });
+    return { ...ofPlugin(mount, plugin ?? { name }), mount, isUnregistered: plugin?.isUnregistered === true };
+  };
 
   const logs = new Map([...declaredLogs(config), ...(enabled ?? [])].map((log) => [absolute(log.path), log]));
   const needs: Need[] = [...logs]
@@ -82,14 +108,17 @@ export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promi
   const unread = enabled === undefined ? ["the token may not read the audit devices (sys/audit)"] : [];
   for (const mount of mounts) {
     if (mount.builtIn === undefined) {
-      const type = /(?:^|\/)auth\//.test(mount.storage) ? "auth" : "secret";
-      const plugin = await readPlugin(bao, token, { type, name: mount.type, version: mount.version ?? "" });
-      needs.push({ ...ofPlugin(mount, plugin ?? { name: mount.type }), mount });
+      needs.push(await readNeedOf(mount));
     } else if (mount.builtIn === "database") {
       const found = await readDatabaseNeeds(bao, token, mount);
       if (found === undefined) unread.push(`the connections of mount ${clean(mount.path)} cannot be read`);
       for (const [setting, path] of found?.files ?? [])
-        needs.push({ kind: "file", user: `mount ${clean(mount.path)} (${clean(setting)})`, path });
+        needs.push({
+          kind: "file",
+          user: `mount ${clean(mount.path)} (${clean(setting)})`,
+          path,
+          id: idOf(digester, mount),
+        });
       // Without plugin_directory, a server has only built-in plugins.
       if (pluginDirectory !== undefined)
         needs.push(...(found?.plugins ?? []).map((one) => ofPlugin(mount, one)));
@@ -100,6 +129,15 @@ export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promi
   const isOnOwnVolume = (path: string): boolean => placeOf(set, path).kind === "server";
   const downloadsToVolume =
     isNewServer && downloads && pluginDirectory !== undefined && isOnOwnVolume(pluginDirectory);
+  // Unless it imitates a new server, the test server has the first server's own volumes.
+  const isTested = ({ path, isUnregistered }: Need): boolean =>
+    isNewServer || !isOnOwnVolume(path) || isUnregistered === true;
+  const skipped = needs
+    .filter((need) => replicas > 1 && !isTested(need))
+    .map(
+      ({ user, path }) =>
+        `${user} needs ${clean(path)}, but the trial uses the first server's volumes, because check ${OWN_FILES_CHECK} is waived`,
+    );
   return {
     set,
     isNewServer,
@@ -107,12 +145,26 @@ export async function readServerNeeds(ctx: StepContext<"ownFilesWaived">): Promi
     downloadsToVolume,
     untriedInits: untriedInits(set, pod),
     needs: needs
-      // The first server keeps its own volumes.
-      .filter(({ path }) => isNewServer || !isOnOwnVolume(path))
+      .filter(isTested)
       // The test server downloads such a file itself when it starts, which is after the test of the paths.
       .filter(({ mount, isDownloaded }) => mount !== undefined || isDownloaded !== true || downloadsToVolume),
-    unread,
+    builtInMounts: mounts.filter(({ builtIn }) => builtIn !== undefined),
+    readNeedOf,
+    untested: [...unread, ...skipped],
   };
+}
+
+export function pluginType({ storage }: Mount): "auth" | "secret" {
+  return /(?:^|\/)auth\//.test(storage) ? "auth" : "secret";
+}
+
+function idOf(digester: Digester, mount: Mount): string {
+  const path = mount.path.slice(mount.namespace.length);
+  const entry =
+    pluginType(mount) === "auth"
+      ? ({ kind: "auth", name: `${mount.namespace}sys/${path}` } as const)
+      : ({ kind: "mount", name: `${mount.namespace}sys/mounts/${path}` } as const);
+  return shownId({ id: digester.entryId(entry) });
 }
 
 function untriedInits(set: V1StatefulSet, running: V1Pod | undefined): string[] {

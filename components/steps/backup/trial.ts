@@ -73,6 +73,8 @@ interface TrialFacts extends OnNode, TestedStore, TrialComparison, EntryProof, T
   needs: string;
   /** How many of those could not be tested. */
   needsNotProven: number;
+  /** True if the config had replicas 1, so that no trial has shown what followers would lack. */
+  isForOneServer: boolean;
   /** True if the step ran no trial, because the last one still counts. The other fields are that trial's. */
   reused: boolean;
 }
@@ -121,8 +123,11 @@ export const trial: Step<"trial", typeof READS, Facts<"trial">> = {
     const needs = server && (await needsDigest(ctx, server));
     const earlier = await reusableTrial(ctx, setup, needs);
     const since = earlier !== undefined && isRunning ? await examineSinceTrial(ctx, earlier) : {};
-    if (earlier === undefined || since === undefined)
-      return { ...(server ? await tryWhileRunning(ctx, server) : await tryWhileStopped(ctx)), setup, needs };
+    const isForOneServer = ctx.input.replicas === 1 || undefined;
+    if (earlier === undefined || since === undefined) {
+      const facts = server ? await tryWhileRunning(ctx, server) : await tryWhileStopped(ctx);
+      return { ...facts, setup, needs, isForOneServer };
+    }
     ctx.log(
       "skipping the trial migration: the root key, the mounts and the OpenBao version are unchanged since the last trial",
       [],
@@ -138,7 +143,10 @@ export const trial: Step<"trial", typeof READS, Facts<"trial">> = {
       changedByRestart: _r,
       ...kept
     } = earlier;
-    return { ...kept, ...since, reused: true };
+    // The earlier trial may have had nothing to report, for example because it was for one server.
+    const untested = server && new LeadProver(ctx, server).conclude();
+    const needsNotProven = kept.needsNotProven ?? untested;
+    return { ...kept, ...since, needsNotProven, isForOneServer, reused: true };
   },
 
   verify: verifiedByAct,

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import type { V1Container, V1Job, V1PodSpec } from "@kubernetes/client-node";
 import { parse } from "yaml";
 import { partsOf, type Snippet } from "../../../../components/config/remedy";
+import { shownId } from "../../../../components/openbao/inventory/compareInventory";
+import { Digester } from "../../../../components/openbao/inventory/digester";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { inventoryKey, saveInventory } from "../../../../components/openbao/inventory/inventoryStore";
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
@@ -156,6 +158,14 @@ describe("the trial migration and the audit devices (I52)", () => {
       assert.equal(imitatesNewServer(jobs[0]), false);
     });
 
+  it("reports a folder on the data volume as not proven if files-on-volume is waived, but not for one server", async () => {
+    const { run, said } = await installed({ api: auditing("/openbao/data/trail/a.log") });
+    const alone = await run({ replicas: 1 });
+    assert.deepEqual([alone.needsNotProven, alone.isForOneServer], [undefined, true]);
+    assert.equal((await run({ ownFilesWaived: true })).needsNotProven, 1);
+    assert.match(said(), /not proven that a new server .*trail\/a\.log, but .*files-on-volume/);
+  });
+
   it("does not imitate a new server with empty volumes if the seal's key is on the data volume", async () => {
     const { run, jobs } = await installed({
       config: 'seal "static" { current_key = "file:///openbao/data/key" }',
@@ -212,6 +222,30 @@ describe("the trial migration and the plugins (I52)", () => {
     const { run, said } = await installed({ ...COPIED, failure });
     await run();
     assert.match(said(), /not proven .* gave no clear answer/);
+  });
+
+  it("refuses a mount of a built-in engine whose name a missing plugin has taken since", async () => {
+    const api = { ...plugin(), "GET sys/mounts": { "shelf/": { type: "shelf", uuid: "u" } } };
+    await refuses((await installed({ ...COPIED, api })).run(), "I52", /mount shelf\/.*\/plugins\/shelf/s);
+  });
+
+  it("says to register a plugin again if the catalog no longer has it, also for one server", async () => {
+    const { run } = await installed({
+      ...COPIED,
+      api: { "GET sys/mounts": plugin()["GET sys/mounts"] },
+      config: 'plugin_directory = "/openbao/data/plugins"',
+    });
+    const register = new RegExp(`plugin register -sha256=${SUM} -command=FILE secret shelf`);
+    const refused = await refuses(run({ replicas: 1 }), "I52", /not in the plugin catalog/, register);
+    assert.doesNotMatch(printed(refused), /wget/);
+  });
+
+  it("passes once the user has accepted the id that the refusal offers, which is that of the inventory", async () => {
+    const { run, fixture } = await installed(COPIED);
+    const digester = new Digester(await inventoryKey(fixture.kube, "openbao"));
+    const id = shownId({ id: digester.entryId({ kind: "mount", name: "sys/mounts/shelf/" }) });
+    assert.ok(printed(await refuses(run(), "I52", /inventory\.accepted/)).includes(id));
+    await run({ accepted: [id] });
   });
 
   for (const deadOn of [[], ["trial", "openbao-0"]])
@@ -362,14 +396,29 @@ describe("the trial migration and the files of database connections (I52)", () =
     assert.equal((await run()).needsNotProven, undefined);
   });
 
-  it("warns of a missing file and a missing database plugin that the running container may have", async () => {
-    const { run, said } = await installed({
-      api: database("x://db?sslkey=/tmp/key", { "GET sys/plugins/catalog/database/pg": { command: "pg" } }),
-      config: 'plugin_directory = "/plugins"',
-      lacks: /./,
-    });
+  it("warns of a missing file that the running container may have", async () => {
+    const { run, said } = await installed({ api: database("x://db?sslkey=/tmp/key"), lacks: /./ });
     await run();
-    assert.match(said(), /needs \/tmp\/key, but .* \(plugin pg\) needs \/plugins\/pg, but .* is not known/);
+    assert.match(said(), /needs \/tmp\/key, but .* is not known/);
+  });
+
+  const EXTERNAL = database("x://db", { "GET sys/plugins/catalog/database/pg": { command: "pg" } });
+
+  it("refuses a database plugin that was copied into the running pod, and says how to save it", async () => {
+    const { run } = await installed({
+      api: EXTERNAL,
+      config: 'plugin_directory = "/plugins"',
+      lacks: /^program /,
+    });
+    await refuses(run(), "I52", /mount db\/ \(plugin pg\).*Do not restart.* cp .*openbao-0:\/plugins\/pg/s);
+  });
+
+  it("does not refuse a database plugin that the first server's data volume lacks, too", async () => {
+    const config = 'plugin_directory = "/openbao/data/plugins"';
+    assert.equal(
+      (await (await installed({ api: EXTERNAL, config, lacks: /pg$/ })).run()).needsNotProven,
+      undefined,
+    );
   });
 });
 
