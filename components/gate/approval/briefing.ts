@@ -15,6 +15,7 @@ import { prose } from "../../text/prose";
 import { describeUnproven } from "../checks/server/successorChecks";
 import { differenceLines, differencesAhead } from "./raftDifferences";
 import { otherFilesAhead } from "./otherFilesAhead";
+import { describeUnprovenNeeds } from "./unprovenNeeds";
 import { briefingRow, type Briefing } from "./briefingRow";
 import { dueStages, stopsServer } from "./dueStages";
 import { rollbackBriefing } from "./rollbackBriefing";
@@ -73,6 +74,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
         : undefined,
     ),
     ...(reaches(ofRun.stage, "cutover") ? unproven : []),
+    ...briefingRow("Not proven", stops ? describeUnprovenNeeds(state) : undefined),
     ...briefingRow("Failover", describeFailover(due, state, config)),
     ...briefingRow("Key shares", describeUnsealRounds(due, state, config)),
     ...briefingRow("Rollback", describeRollback(state, config)),
