@@ -133,7 +133,7 @@ function judgeOne(
 ): Omit<Row, "remedy"> {
   const { stage } = check;
   const staged = stage !== "every" && stage !== "rollback";
-  if (staged && isDone(observed, stage)) {
+  if (staged && isDone(observed, stage) && check.isDueAgain?.(state, config) !== true) {
     return { check, outcome: "DONE", judgement: { verdict: "not-applicable", found: "", expected: "" } };
   }
   if (check.skippedInOutage === true && endsOutage(state, config) && !goesPastCutover(config))

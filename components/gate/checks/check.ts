@@ -72,6 +72,8 @@ export interface Check {
   readonly skippedInOutage?: boolean;
   /** True if the check only concerns followers, so that it is skipped with `replicas: 1`. @default false */
   readonly followersOnly?: boolean;
+  /** Returns true if the check applies although its stage is complete. @default it never does */
+  readonly isDueAgain?: (state: ClusterState, config: MigrationConfig) => boolean;
   /** Ids of checks that fail for the same cause. While this check fails, the report leaves them out. @default none */
   readonly explains?: readonly string[] | "all";
   /**

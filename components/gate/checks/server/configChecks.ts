@@ -1,11 +1,14 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
+import { lastDone } from "../../../cluster/journal";
+import { reaches, type MigrationConfig } from "../../../config/configSchema";
 import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths";
+import { recordedNodeCount } from "../../../run/growth";
 import { OWN_FILES_CHECK } from "../../../run/stepInput";
 import { missingFileRemedy } from "../../../server/missingFileRemedy";
 import type { ClusterState } from "../../read/clusterState";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated } from "../../derived/progress";
+import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../../derived/progress";
 import { applyValues, restartServer } from "../shared/remedyParts";
 import { keepRest, VALUES } from "../../../chart/values";
 
@@ -103,6 +106,7 @@ export const configChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     followersOnly: true,
+    isDueAgain: addsUntestedFollowers,
     examines:
       "paths in the server config and of audit devices that exist only on the first server's volumes, and what init containers create there",
     judge: (state, migration) => {
@@ -145,18 +149,31 @@ export const configChecks: readonly Check[] = [
   },
 ];
 
+/** Returns true if this run adds followers after a cutover with replicas 1, for which neither this check nor a trial has judged them. */
+function addsUntestedFollowers(state: ClusterState, config: MigrationConfig): boolean {
+  const journal = valueOr(state.journal, []);
+  const wasAlone =
+    recordedNodeCount(journal) === 1 || lastDone(journal, "trial-cutover")?.observed.isForOneServer === true;
+  const areDue = config.replicas > 1 && reaches(config.stage, "replicas") && !isPastStage(state, "replicas");
+  return wasAlone && areDue && !endsOutage(state, config);
+}
+
 /**
  * Returns the logs of the audit devices that were enabled through the API, and whose folder a new server lacks. Without
- * the init containers' commands, only a volume that none of them prepares is certain to lack it.
+ * the init containers' commands, only a volume that none of them prepares is certain to lack it. After the
+ * cutover, no trial follows that could test the others.
  */
 function missingApiLogs(
-  { token }: ClusterState,
+  state: ClusterState,
   layout: V1StatefulSet,
   declared: readonly VolumePath[],
 ): VolumePath[] {
+  const { token } = state;
   const logs = token.known ? (valueOr(token.value.auditLogs, undefined) ?? []) : [];
   const paths = logs.map(({ path }) => path).filter((path) => !declared.some((one) => one.path === path));
-  return missingLogs(paths, ownVolumes(layout)).filter(({ mayBePrepared }) => !mayBePrepared);
+  return missingLogs(paths, ownVolumes(layout)).filter(
+    ({ mayBePrepared }) => !mayBePrepared || isPastStage(state, "cutover"),
+  );
 }
 
 /** The steps follower-N create the folder of an audit log, if a Job can mount the volume while the server is using it. */
@@ -168,9 +185,9 @@ function isCreatedByStep({ claims }: ClusterState, { setting, volume }: VolumePa
 }
 
 /** The trial migration runs the init containers on empty volumes, and then tests the plugins and the audit logs. */
-function isLeftToTrial({ method }: ClusterState, { setting, volume, mayBePrepared }: VolumePath): boolean {
+function isLeftToTrial(state: ClusterState, { setting, volume, mayBePrepared }: VolumePath): boolean {
   const isTested = ["plugin_directory", "file_path"].includes(setting) && volume !== "hostPath";
-  return method.fromFileStorage && mayBePrepared && isTested;
+  return state.method.fromFileStorage && !isPastStage(state, "cutover") && mayBePrepared && isTested;
 }
 
 function describePaths(paths: readonly VolumePath[]): string {

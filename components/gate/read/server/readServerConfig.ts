@@ -130,10 +130,12 @@ export function serverConfigView(
     assertRaftCompatible(mergedConfig([source, ...texts]));
   }).fault;
   const renderedFault = attempt(() => assertRaftCompatible(running)).fault;
+  const isOnRaft = attempt(() => sourceStorage(running).type).value === "raft";
   return {
     files: files.map(fileView),
     variables,
-    missing: attempt(() => missingPaths(whole, volumes)).value ?? [],
+    // After the cutover, the Helm values may still have the standalone config, which no server uses.
+    missing: attempt(() => missingPaths(isOnRaft ? running : whole, volumes)).value ?? [],
     storage: attempt(() => sourceStorage(whole).type.slice(0, 100)).value,
     storePath: attempt(() => {
       const { type, path } = sourceStorage(rendered === "" ? whole : running);

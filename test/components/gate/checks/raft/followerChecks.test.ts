@@ -13,6 +13,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
+import type { Entries } from "../../../../support/fixtures/movedStates";
 import { printed } from "../../../../support/printed";
 
 async function reportOn(fixture: GateFixture, values: Record<string, unknown> = {}) {
@@ -107,9 +108,9 @@ describe("the gate does not object to a setting that is harmless to followers, s
 });
 
 describe("files that only the first server has (I52)", () => {
-  const onData = (settings: string, pod: Record<string, unknown> = {}) =>
+  const onData = (settings: string, pod: Record<string, unknown> = {}, fixture = standaloneFixture()) =>
     withServer(
-      withListener(standaloneFixture(), `address = "[::]:8200"\n}\n${settings}\ntelemetry {`),
+      withListener(fixture, `address = "[::]:8200"\n}\n${settings}\ntelemetry {`),
       { volumeMounts: [{ name: "data", mountPath: "/openbao/data" }] },
       pod,
     );
@@ -134,6 +135,26 @@ describe("files that only the first server has (I52)", () => {
     const initContainers = [{ name: "install", volumeMounts: [{ name: "data" }] }];
     assert.deepEqual(await complaints(onData(PLUGINS, { initContainers })), []);
   });
+
+  const TRIALS: Record<string, [journal: Entries, outcome: string]> = {
+    "block the followers after a trial for one server": [
+      [["trial-cutover", "done", { isForOneServer: true }]],
+      "FAIL",
+    ],
+    "block the followers after stage replicas has passed with one server": [
+      [["apply-replicas", "done", { peers: ["openbao-0"] }]],
+      "FAIL",
+    ],
+    "do not block the followers after a trial for three servers": [[["trial-cutover", "done"]], "DONE"],
+  };
+  for (const [title, [journal, outcome]] of Object.entries(TRIALS))
+    it(`${title}, if an init container may provide the plugins`, async () => {
+      const initContainers = [{ name: "install", volumeMounts: [{ name: "data" }] }];
+      const fixture = onData(PLUGINS, { initContainers }, afterCutover());
+      fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], ...journal));
+      const { rows } = await reportOn(fixture, { stage: "replicas" });
+      assert.equal(rows.find(({ check }) => check.id === "files-on-volume")?.outcome, outcome);
+    });
 
   it("are found by a variable, such as the credentials of a seal", async () => {
     const fixture = withServer(
