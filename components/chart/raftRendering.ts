@@ -125,9 +125,9 @@ function roleService({ metadata, spec }: V1Service, role: "active" | "standby"):
  * Returns the chart's PodDisruptionBudget for a single server. With one replica the chart allows no
  * disruption, whatever the values say.
  */
-function budget(set: V1StatefulSet): KubeObject {
+function budget(set: V1StatefulSet): KubeObject & { spec: object } {
   const spec = { maxUnavailable: 0, selector: set.spec?.selector };
-  return { ...releaseObject(set, "policy/v1", "PodDisruptionBudget", nameOf(set)), ...{ spec } };
+  return { ...releaseObject(set, "policy/v1", "PodDisruptionBudget", nameOf(set)), spec };
 }
 
 function discovery(set: V1StatefulSet, namespace: string): KubeObject[] {

@@ -343,10 +343,10 @@ async function createFilesSecret(
   await removeIfExists(kube, `${path}/${name}`);
   const owner = { apiVersion: "batch/v1", kind: "Job", name, uid: metadata?.uid };
   const data = Object.entries(files).map(([file, text]) => [file, Buffer.from(text).toString("base64")]);
-  await kube.create<KubeObject & { data: object }>(path, {
+  await kube.create<KubeObject & { metadata: { ownerReferences: object[] }; data: object }>(path, {
     apiVersion: "v1",
     kind: "Secret",
-    metadata: { name, labels: OUR_LABELS, ...{ ownerReferences: [owner] } },
+    metadata: { name, labels: OUR_LABELS, ownerReferences: [owner] },
     data: Object.fromEntries(data) as object,
   });
 }

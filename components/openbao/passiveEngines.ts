@@ -9,8 +9,15 @@ import type { Credential } from "./keys/concealed";
  * passwords or remove partly created accounts in the background.
  */
 const QUIET_ENGINES: readonly string[] = [
-  ...["kv", "generic", "transit", "pki", "ssh", "totp"],
-  ...["cubbyhole", "identity", "system"],
+  "kv",
+  "generic",
+  "transit",
+  "pki",
+  "ssh",
+  "totp",
+  "cubbyhole",
+  "identity",
+  "system",
 ];
 /**
  * The built-in auth methods, which never change external systems. The behaviour of a plugin is unknown, so

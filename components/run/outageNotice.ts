@@ -18,8 +18,16 @@ export const OUTAGE_ENDS = "OpenBao is available again.";
 
 /** The steps that run between the stop of OpenBao and the unseal that follows it. */
 const DURING_OUTAGE: readonly string[] = [
-  ...["carry", "final-snapshot", "set-aside", "flip", "roll", "restore", "init"],
-  ...["rollback-swap", "rollback-init", "rollback-values"],
+  "carry",
+  "final-snapshot",
+  "set-aside",
+  "flip",
+  "roll",
+  "restore",
+  "init",
+  "rollback-swap",
+  "rollback-init",
+  "rollback-values",
   ...UNSEAL_STEPS,
 ];
 

@@ -29,7 +29,12 @@ export const USE_OLDEST = "OPENBAO_RAFT_MIGRATION_TEST_ARGO_CD_OLDEST";
  */
 const UNSHARE = [
   ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
-  ...["--net", "--pid", "--fork", "--kill-child", "--mount-proc", "--propagation=slave"],
+  "--net",
+  "--pid",
+  "--fork",
+  "--kill-child",
+  "--mount-proc",
+  "--propagation=slave",
 ];
 
 /** Objects that change all the time. The settings that come with Argo CD exclude them, too. */

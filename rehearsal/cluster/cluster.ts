@@ -34,22 +34,25 @@ export interface ClusterStatus {
 
 /** Every binary that the cluster runs or calls, besides OpenBao. */
 const TOOLS = [
-  ...["kube-apiserver", "kubelet", "kube-controller-manager", "kube-scheduler", "kube-proxy", "coredns"],
-  ...[
-    "etcd",
-    "containerd",
-    "ctr",
-    "runc",
-    "bridge",
-    "busybox",
-    "conntrack",
-    "ipset",
-    "iptables",
-    "nft",
-    "ip",
-    "socat",
-    "openssl",
-  ],
+  "kube-apiserver",
+  "kubelet",
+  "kube-controller-manager",
+  "kube-scheduler",
+  "kube-proxy",
+  "coredns",
+  "etcd",
+  "containerd",
+  "ctr",
+  "runc",
+  "bridge",
+  "busybox",
+  "conntrack",
+  "ipset",
+  "iptables",
+  "nft",
+  "ip",
+  "socat",
+  "openssl",
 ];
 
 /**

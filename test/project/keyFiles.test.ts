@@ -8,21 +8,35 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 
 /** The functions that take or return the text of a key or token. */
 const TEXT_FUNCTIONS = [
-  ...["conceal", "reveal", "secretText", "secretTexts", "keysInText", "tokenInText", "asHex", "keyBytes"],
-  ...[
-    "combineShares",
-    "bareValue",
-    "withoutKeys",
-    "initJson",
-    "manifestOf",
-    "encryptObject",
-    "decryptObject",
-  ],
+  "conceal",
+  "reveal",
+  "secretText",
+  "secretTexts",
+  "keysInText",
+  "tokenInText",
+  "asHex",
+  "keyBytes",
+  "combineShares",
+  "bareValue",
+  "withoutKeys",
+  "initJson",
+  "manifestOf",
+  "encryptObject",
+  "decryptObject",
 ];
 /** The other exports of files that call `reveal` whose type would allow them to return a key. */
 const RETURN_NO_KEY = [
-  ...["shareNames", "resourceVersionOf", "initOutputIn", "storeDigest", "keyFingerprint", "parseSecret"],
-  ...["problemsOfEncrypted", "recipientsOf", "encodePath", "encodeSegment", "record"],
+  "shareNames",
+  "resourceVersionOf",
+  "initOutputIn",
+  "storeDigest",
+  "keyFingerprint",
+  "parseSecret",
+  "problemsOfEncrypted",
+  "recipientsOf",
+  "encodePath",
+  "encodeSegment",
+  "record",
 ];
 const KEY_ENDPOINT =
   /\/v1\/(sys\/(init|unseal|rekey|rotate\/|generate-root|decode-token)|auth\/token\/(create|lookup))/;

@@ -138,7 +138,11 @@ needs("Linux").describe("the leak scan that every cluster test ends with", () =>
       ...files,
       `arguments of sh (process ${child.pid})`,
       `TOKEN in the environment of sh (process ${child.pid})`,
-      ...["pods/planted", "events/planted", "configmaps/planted", "jobs/planted", "pods/client"],
+      "pods/planted",
+      "events/planted",
+      "configmaps/planted",
+      "jobs/planted",
+      "pods/client",
     ];
     assert.deepEqual(found.sort(), places.map((place) => `a secret leaked into ${place}`).sort());
   });

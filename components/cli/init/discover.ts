@@ -132,7 +132,12 @@ export async function discover(
   );
   const hasKeys = (keySecret?.unsealKeys.length ?? 0) > 0;
   const config = configSchema.parse({
-    ...{ stage: "network", context, namespace, release, delivery: delivery ?? "external", tls: ca },
+    stage: "network",
+    context,
+    namespace,
+    release,
+    delivery: delivery ?? "external",
+    tls: ca,
     ...(hasKeys ? { keySecret: { name: keySecret?.name } } : { unseal: "people" }),
   });
   // Settings that a migration has stored name a verified CA. Settings that are derived from the cluster name only a guess.

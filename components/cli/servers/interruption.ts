@@ -7,8 +7,20 @@ import type { CommandContext } from "../commandContext";
 
 /** The signals that end a Node process, except those of its profiler and of a crash, which it cannot handle safely. */
 const SIGNALS = [
-  ...["SIGHUP", "SIGINT", "SIGQUIT", "SIGTERM", "SIGABRT", "SIGUSR2", "SIGALRM"],
-  ...["SIGVTALRM", "SIGXCPU", "SIGPWR", "SIGIO", "SIGSTKFLT", "SIGSYS", "SIGTRAP"],
+  "SIGHUP",
+  "SIGINT",
+  "SIGQUIT",
+  "SIGTERM",
+  "SIGABRT",
+  "SIGUSR2",
+  "SIGALRM",
+  "SIGVTALRM",
+  "SIGXCPU",
+  "SIGPWR",
+  "SIGIO",
+  "SIGSTKFLT",
+  "SIGSYS",
+  "SIGTRAP",
 ];
 const CLEANUP_SECONDS = 60;
 

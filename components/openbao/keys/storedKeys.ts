@@ -22,8 +22,14 @@ export interface StoredKeys {
  * The fields that contain keys in the output of `bao operator init` and of sys/init, in order of precedence.
  */
 const KEY_FIELDS = [
-  ...["unseal_keys_b64", "unseal_keys_hex", "keys_base64", "keys"],
-  ...["recovery_keys_b64", "recovery_keys_hex", "recovery_keys_base64", "recovery_keys"],
+  "unseal_keys_b64",
+  "unseal_keys_hex",
+  "keys_base64",
+  "keys",
+  "recovery_keys_b64",
+  "recovery_keys_hex",
+  "recovery_keys_base64",
+  "recovery_keys",
 ];
 /** The maximum number of characters that are parsed. Even the JSON output for 255 key shares is shorter. */
 const MAX_TEXT = 100_000;

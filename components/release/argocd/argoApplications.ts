@@ -140,7 +140,9 @@ function ownerApplication(parent: KubeObject, application: KubeObject): SyncOwne
   ].some((options) => options.includes("Replace=true"));
   const name = describeApplication(parent);
   const rule = {
-    ...{ group: "argoproj.io", kind: "Application", name: nameOf(application) },
+    group: "argoproj.io",
+    kind: "Application",
+    name: nameOf(application),
     jsonPointers: ["/spec/syncPolicy/automated"],
   };
   return {

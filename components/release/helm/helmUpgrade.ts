@@ -77,9 +77,14 @@ async function upgradeOnce(ctx: StepContext, pendingSeconds: number): Promise<vo
   const args = [
     // Keep the whole history. Helm's default limit could prune the revision that the user may want to roll
     // back to.
-    ...["--history-max", "0", "--timeout", `${seconds}s`],
-    ...["--labels", `${REVISION_LABEL}=${labelFor(newest.revision + 1)}`],
-    ...["--description", `openbao-raft-migration: step ${ctx.input.step}`],
+    "--history-max",
+    "0",
+    "--timeout",
+    `${seconds}s`,
+    "--labels",
+    `${REVISION_LABEL}=${labelFor(newest.revision + 1)}`,
+    "--description",
+    `openbao-raft-migration: step ${ctx.input.step}`,
   ];
   try {
     const all = [...args, ...(await conflictArgs(newest, seconds * 1000))];

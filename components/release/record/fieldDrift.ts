@@ -26,8 +26,18 @@ export interface FieldChange {
 
 /** Fields that the API server drops if they are empty: for these, absent means the same. */
 const LEFT_OUT_WHEN_EMPTY = new Set([
-  ...["hostNetwork", "hostPID", "hostIPC", "readOnly", "stdin", "stdinOnce", "tty"],
-  ...["publishNotReadyAddresses", "minReadySeconds", "initialDelaySeconds", "hostPort", "nodePort"],
+  "hostNetwork",
+  "hostPID",
+  "hostIPC",
+  "readOnly",
+  "stdin",
+  "stdinOnce",
+  "tty",
+  "publishNotReadyAddresses",
+  "minReadySeconds",
+  "initialDelaySeconds",
+  "hostPort",
+  "nodePort",
 ]);
 /** Fields with quantities, which the API server rewrites: 1000m becomes 1. */
 const QUANTITIES = new Set(["limits", "requests", "sizeLimit", "divisor"]);

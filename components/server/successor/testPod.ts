@@ -100,8 +100,12 @@ export function buildTestPod(
     spec: {
       ...spec,
       // The pod must not take the server's DNS name, nor preempt other pods with the server's priority.
-      ...{ hostname: undefined, subdomain: undefined, resources: undefined },
-      ...{ priorityClassName: undefined, priority: undefined, preemptionPolicy: undefined },
+      hostname: undefined,
+      subdomain: undefined,
+      resources: undefined,
+      priorityClassName: undefined,
+      priority: undefined,
+      preemptionPolicy: undefined,
       restartPolicy: "Never",
       automountServiceAccountToken: false,
       terminationGracePeriodSeconds: 0,

@@ -44,7 +44,12 @@ async function buildLandPlan(
   const { checkout, replicasVariable, variables } = config;
   const known = await deliveryOf(ctx.input).landing?.variables?.(ctx, release);
   return {
-    ...{ checkout, replicasVariable, release: ctx.input.release, namespace, replicas, harden },
+    checkout,
+    replicasVariable,
+    release: ctx.input.release,
+    namespace,
+    replicas,
+    harden,
     branch: branchOf(config, "harden"),
     ...landFiles(config, ctx.input),
     ...(variables !== undefined && { variables }),

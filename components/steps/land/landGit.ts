@@ -147,7 +147,14 @@ async function writePullRequest(
   const { release, namespace, replicas, delivery } = ctx.input;
   const { themes, files } = withKeyCopy(result, await ctx.journal.done("git-keys"));
   const text = pullRequestText({
-    ...{ ...result, themes, files, release, namespace, replicas, journal, shared },
+    ...result,
+    themes,
+    files,
+    release,
+    namespace,
+    replicas,
+    journal,
+    shared,
     ...(delivery !== undefined && { delivery }),
   });
   const file = resolve(checkout, await git(checkout, "rev-parse", "--git-path", PULL_REQUEST_FILE));

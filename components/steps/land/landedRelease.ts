@@ -59,7 +59,10 @@ export async function compareRelease(
   const { drift, compared, left } = await compareObjects(ctx, release, applied.recorded.manifest);
   const { digest, drift: historyDrift = [] } = landing?.compareHistory?.(release, applied) ?? {};
   return {
-    ...{ revision, chart, compared, left },
+    revision,
+    chart,
+    compared,
+    left,
     ...(digest !== undefined && { digest }),
     drift: [
       ...(applied.status === "deployed"

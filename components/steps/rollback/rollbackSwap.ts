@@ -83,7 +83,8 @@ export const rollbackSwap: Step<"rollback-swap", typeof READS, Facts<"rollback-s
       // The work folder is on disk, because repairing damaged entries reads the whole Raft store into it.
       memory: false,
       files: {
-        ...{ aside: asideName(entries), role: "first" },
+        aside: asideName(entries),
+        role: "first",
         source: rollbackState(entries).setAsideFrom ?? "unknown",
       },
       timeoutSeconds: ctx.input.copyTimeoutSeconds,

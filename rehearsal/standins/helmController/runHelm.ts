@@ -53,36 +53,38 @@ export function helmArguments(
     "--values",
     "-",
   ];
+  const installOrUpgrade = [action, name, chartDir, ...shared, ...waitForJobs, ...fromChart];
   switch (action) {
     case "install":
       // An uninstalled release that kept its history is replaced, as Flux does.
-      return [
-        ...[action, name, chartDir, ...shared, ...waitForJobs, ...fromChart, "--replace"],
-        ...flag(own.createNamespace, "--create-namespace"),
-      ];
+      return [...installOrUpgrade, "--replace", ...flag(own.createNamespace, "--create-namespace")];
     case "upgrade":
       return [
-        ...[action, name, chartDir, ...shared, ...waitForJobs, ...fromChart, ...historyMax],
+        ...installOrUpgrade,
+        ...historyMax,
         own.preserveValues ? "--reuse-values" : "--reset-values",
         ...flag(own.cleanupOnFail, "--cleanup-on-fail"),
         ...flag(own.force, "--force"),
       ];
     case "rollback":
       return [
-        ...[action, name, String(rollbackTo), ...shared, ...waitForJobs, ...historyMax],
+        action,
+        name,
+        String(rollbackTo),
+        ...shared,
+        ...waitForJobs,
+        ...historyMax,
         ...flag(own.cleanupOnFail, "--cleanup-on-fail"),
         ...flag(own.force, "--force"),
       ];
     case "uninstall":
       return [
-        ...[
-          action,
-          name,
-          ...shared,
-          "--ignore-not-found",
-          "--cascade",
-          own.deletionPropagation ?? "background",
-        ],
+        action,
+        name,
+        ...shared,
+        "--ignore-not-found",
+        "--cascade",
+        own.deletionPropagation ?? "background",
         ...flag(own.keepHistory, "--keep-history"),
       ];
   }

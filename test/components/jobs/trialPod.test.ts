@@ -123,9 +123,13 @@ describe("the trial's pod, which is built from the server's pod (I11)", () => {
   it("drops the annotations that would get it scraped, backed up, published or given the server's IP address", () => {
     const annotations = Object.fromEntries(
       [
-        ...["prometheus.io/scrape", "pre.hook.backup.velero.io/command", "cni.projectcalico.org/ipAddrs"],
-        ...["external-dns.alpha.kubernetes.io/hostname", "consul.hashicorp.com/connect-inject"],
-        ...["descheduler.alpha.kubernetes.io/evict", "container.apparmor.security.beta.kubernetes.io/logs"],
+        "prometheus.io/scrape",
+        "pre.hook.backup.velero.io/command",
+        "cni.projectcalico.org/ipAddrs",
+        "external-dns.alpha.kubernetes.io/hostname",
+        "consul.hashicorp.com/connect-inject",
+        "descheduler.alpha.kubernetes.io/evict",
+        "container.apparmor.security.beta.kubernetes.io/logs",
       ].map((name) => [name, "theirs"]),
     );
     assert.ok(!Object.values(tried({ annotations }).metadata.annotations!).includes("theirs"));

@@ -306,7 +306,12 @@ export const methodChecks: readonly Check[] = [
     remedy: (config, _now, state) => [
       "If all pods share a node_id, first save it on the node's data volume, so that the node keeps it:",
       kubectl([
-        ...["exec", `${config.release}-0`, "--", "sh", "-c", 'printf %s "$0" > /openbao/data/node-id'],
+        "exec",
+        `${config.release}-0`,
+        "--",
+        "sh",
+        "-c",
+        'printf %s "$0" > /openbao/data/node-id',
         (state && valueOr(state.serverConfig, undefined)?.nodeId) ?? "NODE_ID",
       ]),
       `Then remove node_id from ${VALUES.raftConfig}.`,
