@@ -8,10 +8,10 @@ const TABLES = ["mounts", "auth", "local-mounts", "local-auth"] as const;
 
 /**
  * Moves each child namespace's mount entries to the storage path where the server reads them at its next
- * start. This works around openbao#3921. When OpenBao 2.6.0 to 2.6.2 first unseals migrated storage, it
- * writes the child namespaces' mounts under the root namespace's table and leaves their old tables in place.
- * From the second start on it reads only those old tables, and every mount of the root namespace is gone. If
- * the server is not affected, nothing is written.
+ * start. This works around openbao/openbao#3921. When OpenBao 2.6.0 to 2.6.2 first unseals migrated storage,
+ * it writes the child namespaces' mounts under the root namespace's table and leaves their old tables in
+ * place. From the second start on it reads only those old tables, and every mount of the root namespace is
+ * gone. If the server is not affected, nothing is written.
  * @param bao a server with `raw_storage_endpoint` that has been unsealed for the first time and has no other
  * clients
  * @returns the number of repaired entries

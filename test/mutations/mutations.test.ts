@@ -37,12 +37,19 @@ describe("the tests catch a known bug when its guard is removed from the code:",
   after(() => rmSync(project, { recursive: true, force: true }));
 
   it("the list of mutations covers every known bug", () => {
-    const upstream = ["#1965", "#1964", "#1982", "#1985", "#1996", "#2028"];
+    const upstream = [
+      "devantler-tech/platform#1965",
+      "devantler-tech/platform#1964",
+      "devantler-tech/platform#1982",
+      "devantler-tech/platform#1985",
+      "devantler-tech/platform#1996",
+      "devantler-tech/platform#2028",
+    ];
     const others = [
-      "openbao#2466",
-      "openbao#3921",
-      "vault#12487",
-      "kubernetes#73056",
+      "openbao/openbao#2466",
+      "openbao/openbao#3921",
+      "hashicorp/vault#12487",
+      "kubernetes/kubernetes#73056",
       "abort-exit-0",
       "stale migrate lock",
     ];

@@ -1,9 +1,6 @@
 /** A known bug, the code that guards against it, and the test that has to fail when that code is removed. */
 export interface Mutation {
-  /**
-   * The issue that reports the bug, such as openbao#2466, or a short name for the bug. A bare number is an
-   * issue of github.com/devantler-tech/platform.
-   */
+  /** The issue that reports the bug, such as openbao/openbao#2466, or a short name for the bug. */
   readonly bug: string;
   /** What goes wrong without the guard. */
   readonly says: string;
@@ -27,7 +24,7 @@ const CARRY_TEST = "test/components/jobs/carry/script.test.ts";
 export const MUTATIONS: readonly Mutation[] = [
   // Bugs that devantler-tech/platform met when it made this migration.
   {
-    bug: "#1965",
+    bug: "devantler-tech/platform#1965",
     says: "an unseal key that is sent through the Service reaches an arbitrary pod",
     guard: "components/server/unseal/giveKey.ts",
     find: "await sendUnsealKey(ctx.bao(pod), unsealKey, migrate);",
@@ -36,7 +33,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /sends the key to that pod by its own name/,
   },
   {
-    bug: "#1965",
+    bug: "devantler-tech/platform#1965",
     says: "updateStrategy OnDelete replaces no pod, and the old pod is mistaken for the migrated one",
     guard: "components/steps/cutover/roll.ts",
     find: "if (revisionOf(current.pod0) !== status?.updateRevision) return true;",
@@ -45,7 +42,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /deletes a pod of the old revision that is already on Raft/,
   },
   {
-    bug: "#1964",
+    bug: "devantler-tech/platform#1964",
     says: "an unsealer that uses the Service leaves pods sealed",
     guard: "components/gate/checks/workloads/unsealerChecks.ts",
     find: "!reachesAll(one, all, config.replicas)",
@@ -54,7 +51,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check unsealers to find a CronJob/,
   },
   {
-    bug: "#1964",
+    bug: "devantler-tech/platform#1964",
     says: "a follower behind the Service stays sealed, and its clients get HTTP 503",
     guard: "components/gate/checks/server/sourceChecks.ts",
     find: "pods.flatMap((pod) => diagnosePod(state, config, pod) ?? [])",
@@ -63,7 +60,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check servers-unsealed to find a sealed follower/,
   },
   {
-    bug: "#1982",
+    bug: "devantler-tech/platform#1982",
     says: "a second deployment source reverts the Helm values during the migration",
     guard: "components/release/pause/pauseWatch.ts",
     find: "if (obstacle === undefined) return;",
@@ -72,7 +69,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /refuses before it scales down, because Flux would start the server again/,
   },
   {
-    bug: "#1982",
+    bug: "devantler-tech/platform#1982",
     says: "a server starts with an empty store, and initialising it overwrites the keys",
     guard: "components/steps/cutover/roll.ts",
     find: "if (empty && !(await mayBeEmpty(ctx))) return emptyStoreRefusal(ctx.input.release);",
@@ -81,7 +78,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /if the Raft store is empty although the data should have been copied/,
   },
   {
-    bug: "#1982",
+    bug: "devantler-tech/platform#1982",
     says: "the server is stopped while Flux may start it again with the Helm values from Git",
     guard: "components/steps/cutover/stop.ts",
     find: "if (!isPaused(current.release) && !isLeftResumed(current.release)) {",
@@ -90,7 +87,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /if Flux is not paused and would start the server again/,
   },
   {
-    bug: "#1982",
+    bug: "devantler-tech/platform#1982",
     says: "a Job initialises every empty server that it finds",
     guard: "components/gate/checks/workloads/unsealerChecks.ts",
     find: '.filter((job) => job.state === "active" && job.initialises)',
@@ -99,7 +96,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check init-jobs to find a Job that initialises/,
   },
   {
-    bug: "#1982",
+    bug: "devantler-tech/platform#1982",
     says: "new keys overwrite the existing store's keys in the key Secret",
     guard: "components/openbao/keys/keySecretWriter.ts",
     find: "if (existing !== undefined && !hasNoKeys(existing, ref)) {",
@@ -108,7 +105,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /refuses a Secret that already has an unseal key or a root token/,
   },
   {
-    bug: "#1985",
+    bug: "devantler-tech/platform#1985",
     says: "port 8201 is closed between the servers, so no follower can join",
     guard: "components/gate/checks/raft/networkChecks.ts",
     find: 'return fail(`closed: ${ports.closed.join(", ")}`, expected);',
@@ -117,7 +114,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check raft-ports to find/,
   },
   {
-    bug: "#1985",
+    bug: "devantler-tech/platform#1985",
     says: "port 8201 is open but 8200 is not, so a follower's join request cannot reach the leader",
     guard: "components/cluster/raftPolicyObjects.ts",
     find: "export const RAFT_PORTS = [8200, 8201] as const;",
@@ -126,7 +123,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check cilium-isolates to find .* that opens port 8201 but not 8200/,
   },
   {
-    bug: "#1985",
+    bug: "devantler-tech/platform#1985",
     says: "the network policies look right, but a firewall between the nodes blocks port 8201",
     guard: "components/steps/network/networkProbe.ts",
     find: '...(blocked.length > 0 ? [new Refused(ports, "F44", allow)] : []),',
@@ -135,7 +132,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /reports blocked ports, DNS and the API server together in one refusal/,
   },
   {
-    bug: "#1996",
+    bug: "devantler-tech/platform#1996",
     says: "a Velero backup is relied on although it is PartiallyFailed",
     guard: "components/gate/checks/backup/judgeVeleroBackup.ts",
     find: 'if (phase !== "Completed") return fail(`${name} is ${phase}`, expected);',
@@ -144,7 +141,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check velero-backup to find a backup that is PartiallyFailed/,
   },
   {
-    bug: "#1996",
+    bug: "devantler-tech/platform#1996",
     says: "a Completed Velero backup is relied on although it lacks OpenBao's volume",
     guard: "components/gate/checks/backup/judgeVeleroBackup.ts",
     find: "if (snapshots.completed === 0) return fail(`${name} has no data of ${claim}`, expected);",
@@ -153,7 +150,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check velero-backup to find a backup that lacks OpenBao's data volume/,
   },
   {
-    bug: "#1996",
+    bug: "devantler-tech/platform#1996",
     says: "a snapshot is restored although nobody has its unseal key",
     guard: "components/server/snapshotFile.ts",
     find: "assertKeyDecryptsSnapshot(facts, (await ctx.keys()).unsealKey),",
@@ -162,7 +159,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /refuses a snapshot of another cluster/,
   },
   {
-    bug: "#1996",
+    bug: "devantler-tech/platform#1996",
     says: "a restored snapshot stays sealed, because nothing sends it the stored key",
     guard: "components/steps/cutover/restore.ts",
     find: "await unsealPod(ctx, pod0(ctx));",
@@ -171,7 +168,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /restores the snapshot and unseals it with the stored key/,
   },
   {
-    bug: "#2028",
+    bug: "devantler-tech/platform#2028",
     says: "two PodDisruptionBudgets select one pod, so no node drain can finish",
     guard: "components/gate/checks/raft/budgetChecks.ts",
     find: "const fits = hasExpectedBudget || (serverBudgets.length === 0 && !needed);",
@@ -180,7 +177,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check one-disruption-budget to find two PodDisruptionBudgets/,
   },
   {
-    bug: "#2028",
+    bug: "devantler-tech/platform#2028",
     says: "the chart adds its own PodDisruptionBudget beside the user's during the migration",
     guard: "components/steps/replicas/applyReplicas.ts",
     find: "if (selecting.length !== 1 || only === undefined) {",
@@ -190,7 +187,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   // Bugs of OpenBao, Kubernetes and Pulumi, and hazards that were found by reading their source code.
   {
-    bug: "openbao#2466",
+    bug: "openbao/openbao#2466",
     says: "OpenBao 2.5.0 is accepted although it cannot unseal the store that it has migrated",
     guard: "components/gate/checks/server/versionChecks.ts",
     find: "(minor === 5 && patch >= 1)",
@@ -199,7 +196,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check version-source to find .*OpenBao 2\.5\.0/,
   },
   {
-    bug: "openbao#2466",
+    bug: "openbao/openbao#2466",
     says: "a suspended HelmRelease has values for OpenBao 2.5.0, which the cutover would then start",
     guard: "components/gate/checks/server/versionChecks.ts",
     find: 'if (running.verdict !== "pass") return running;',
@@ -208,7 +205,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /^the gate uses the check version-\w+ to find OpenBao 2\.5\.0 in the values of a suspended/,
   },
   {
-    bug: "openbao#3921",
+    bug: "openbao/openbao#3921",
     says: "OpenBao 2.6 stores the mounts of child namespaces under the root namespace, and loses the root's mounts at its next start",
     guard: "components/openbao/mountTables.ts",
     find: "await raw.remove(`${storage}core/${table}`);",
@@ -217,7 +214,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /are moved into their own namespaces, whose old tables are deleted/,
   },
   {
-    bug: "vault#12487",
+    bug: "hashicorp/vault#12487",
     says: "an entry larger than max_entry_size stops the copy while the server is down",
     guard: "components/run/entrySize.ts",
     find: "return entry <= DEFAULT_MAX_ENTRY_BYTES ? DEFAULT_MAX_ENTRY_BYTES : 2 ** Math.ceil(Math.log2(entry));",
@@ -226,7 +223,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /so that stage land does not lower the limit/,
   },
   {
-    bug: "vault#12487",
+    bug: "hashicorp/vault#12487",
     says: "the applied server config has a smaller max_entry_size than the largest entry needs",
     guard: "components/steps/cutover/suitableConfig.ts",
     find: "if (entryBytes(largestFile) > maxEntrySize)",
@@ -235,7 +232,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /is reverted, .* if the chart does not render a setting that the store needs \(I13\)/,
   },
   {
-    bug: "vault#12487",
+    bug: "hashicorp/vault#12487",
     says: "the server gets the larger max_entry_size, but bao operator migrate does not",
     guard: "components/jobs/migrateConfigs.ts",
     find: '  max_entry_size = "${maxEntryBytes}"\n',
@@ -244,7 +241,7 @@ export const MUTATIONS: readonly Mutation[] = [
     red: /set the given max_entry_size, both for the copy to Raft and for the copy back/,
   },
   {
-    bug: "kubernetes#73056",
+    bug: "kubernetes/kubernetes#73056",
     says: "a copy that was cut short exits with 0, and its missing entries go unnoticed",
     guard: CARRY,
     find: "if ! manifests_match; then",

@@ -25,7 +25,7 @@ export function hasStandbyReads(version: string | undefined): boolean {
 
 /**
  * Returns true for OpenBao 2.5 and 2.6. They lose the setting when they merge several config files, whichever file
- * has it (openbao#3433).
+ * has it (openbao/openbao#3433).
  */
 export function losesSettingInMerge(version: string | undefined): boolean {
   return /^v?2\.[56](?!\d)/.test(version ?? "");

@@ -40,7 +40,7 @@ function serverWith(entries: Record<string, string>): { bao: OpenBao; storage: M
   return { bao: { where: "copy", close: () => undefined, request }, storage };
 }
 
-describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for the first time (openbao#3921)", () => {
+describe("the mount tables of a store that OpenBao 2.6 has opened on Raft for the first time (openbao/openbao#3921)", () => {
   it("are moved into their own namespaces, whose old tables are deleted", async () => {
     const { bao, storage } = serverWith({
       "core/mounts/m-root": mountIn("root"),

@@ -31,7 +31,7 @@ const OUTAGE_SECONDS = 90;
  * was actually stored, never on a Job's status.
  */
 export const backupChecks: readonly Check[] = [
-  // See github.com/devantler-tech/platform#1983, #2017; vault-raft-backup-agent#34.
+  // See devantler-tech/platform#1983, devantler-tech/platform#2017; adfinis/vault-raft-backup-agent#34.
   {
     id: "snapshot-jobs",
     stage: "backup",
@@ -216,7 +216,7 @@ export const backupChecks: readonly Check[] = [
     },
     remedy: `Choose a quiet hour, and inform the owners of the clients: reads fail for the same time. To shorten the outage, see ${docsPath("performance.md#how-to-make-it-shorter")}.`,
   },
-  // See github.com/devantler-tech/platform#1979.
+  // See devantler-tech/platform#1979.
   {
     id: "key-copies",
     stage: "cutover",
@@ -247,7 +247,7 @@ export const backupChecks: readonly Check[] = [
     remedy:
       "Step key-proof of stage backup shows which key unseals the store. Save the other key elsewhere, because another store may need it. Then put the right key into the other copy. An encrypted file is reported even if its key is right. Name it in the config key git.keySecret to have it compared, or compare it yourself with SOPS.",
   },
-  // See github.com/devantler-tech/platform#1979.
+  // See devantler-tech/platform#1979.
   {
     id: "key-copies-generation",
     stage: "cutover",

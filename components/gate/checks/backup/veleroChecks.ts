@@ -16,7 +16,7 @@ const SHOWN_BACKUPS = 2;
 
 /** Checks that Velero, if it is installed, could restore the server. */
 export const veleroChecks: readonly Check[] = [
-  // See github.com/devantler-tech/platform#1996.
+  // See devantler-tech/platform#1996.
   {
     id: "velero-readable",
     stage: "cutover",
@@ -39,7 +39,7 @@ export const veleroChecks: readonly Check[] = [
       kubectl(["get", "backups.velero.io"], "all-namespaces"),
     ],
   },
-  // See github.com/devantler-tech/platform#1996, #1979, #2021.
+  // See devantler-tech/platform#1996, devantler-tech/platform#1979, devantler-tech/platform#2021.
   {
     id: "velero-backup",
     stage: "cutover",

@@ -3,7 +3,7 @@ import { setConfig } from "../../../config/commands";
 
 /** Checks that stage verify can create its Prometheus alert rules. */
 export const alertChecks: readonly Check[] = [
-  // See vault#18943.
+  // See hashicorp/vault#18943.
   {
     id: "alert-rules",
     stage: "verify",

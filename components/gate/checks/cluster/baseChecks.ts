@@ -147,7 +147,6 @@ export const baseChecks: readonly Check[] = [
     },
     remedy: SWITCH_CHART,
   },
-  // See helm-controller#1559.
   {
     id: "release-settled",
     stage: "cutover",

@@ -10,7 +10,7 @@ const STOP_COMPARING = ["To stop comparing the file, remove its config key:", re
 
 /** Checks the SOPS-encrypted copy of the key Secret in Git, which the config key `git.keySecret` names. */
 export const gitKeyChecks: readonly Check[] = [
-  // See github.com/devantler-tech/platform#1979.
+  // See devantler-tech/platform#1979.
   {
     id: "git-key-generation",
     stage: "every",

@@ -201,7 +201,7 @@ export const keyChecks: readonly Check[] = [
       ...runStage(config, "backup"),
     ],
   },
-  // See github.com/devantler-tech/platform#1979.
+  // See devantler-tech/platform#1979.
   {
     id: "key-secret-writers",
     stage: "cutover",

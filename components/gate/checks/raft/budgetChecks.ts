@@ -9,7 +9,7 @@ import { VALUES } from "../../../chart/values";
  * adds the servers (apply-replicas) also refuses to continue if these conditions are not met.
  */
 export const budgetChecks: readonly Check[] = [
-  // See openbao-helm server-disruptionbudget.yaml; github.com/devantler-tech/platform#2028.
+  // See openbao-helm server-disruptionbudget.yaml; devantler-tech/platform#2028.
   {
     id: "one-disruption-budget",
     stage: "replicas",
@@ -41,7 +41,7 @@ export const budgetChecks: readonly Check[] = [
     },
     remedy: `Remove the PodDisruptionBudget that does not come from the chart, also from Git. If there is none at all, set ${VALUES.budgetEnabled} to true in the Helm values. If it is true already, create the chart's budget again from the release's rendered manifest.`,
   },
-  // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; github.com/devantler-tech/platform#2028.
+  // See openbao-helm _helpers.tpl openbao.pdb.maxUnavailable; devantler-tech/platform#2028.
   {
     id: "disruption-budget-value",
     stage: "replicas",

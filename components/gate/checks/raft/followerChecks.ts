@@ -35,7 +35,7 @@ const KEEP_NO_PROXY = "Keep the names that it has. If it comes from a Secret, ch
  * staying up. Most of them apply to every stage, so that the first preview reports them.
  */
 export const followerChecks: readonly Check[] = [
-  // See openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container.
+  // See openbao/openbao#2274; kubernetes.io, Container Lifecycle Hooks: a hook that fails ends its container.
   {
     id: "start-scripts",
     stage: "every",
@@ -249,7 +249,7 @@ export const followerChecks: readonly Check[] = [
       applyValues(config),
     ],
   },
-  // See planton#473.
+  // See plantonhq/planton#473.
   {
     id: "ordered-ready-probe",
     stage: "every",

@@ -124,7 +124,7 @@ export const networkChecks: readonly Check[] = [
       waive("servers-apart", "The servers may share a node", config, now),
     ],
   },
-  // See github.com/devantler-tech/platform#1985; openbao#2274.
+  // See devantler-tech/platform#1985; openbao/openbao#2274.
   {
     id: "raft-ports",
     stage: "every",
@@ -209,7 +209,7 @@ export const networkChecks: readonly Check[] = [
     remedy:
       "Use the official chart, which sets these labels. Or open the ports 8200 and 8201 between the pods with a policy of your own.",
   },
-  // See github.com/devantler-tech/platform#1985 (allow-openbao).
+  // See devantler-tech/platform#1985 (allow-openbao).
   {
     id: "cilium-isolates",
     stage: "network",
@@ -272,7 +272,7 @@ export const networkChecks: readonly Check[] = [
     remedy: ({ release }) =>
       `Use the chart's own headless Service, ${headlessService(release)}, without changes.`,
   },
-  // See github.com/devantler-tech/platform#1999, #2002.
+  // See devantler-tech/platform#1999, devantler-tech/platform#2002.
   {
     id: "active-service",
     stage: "land",

@@ -328,7 +328,7 @@ export const rollbackChecks: readonly Check[] = [
       rollback("keep-writes"),
     ],
   },
-  // See openbao#2846; OpenBao's notice that file storage is deprecated.
+  // See openbao/openbao#2846; OpenBao's notice that file storage is deprecated.
   {
     id: "rollback-version",
     stage: "rollback",

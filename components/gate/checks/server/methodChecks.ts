@@ -218,7 +218,7 @@ export const methodChecks: readonly Check[] = [
     },
     remedy: `Restore the ConfigMap ${JOURNAL_NAME} from a backup. Delete the ConfigMap ${CLAIM_NAME} only if you also want to replace the store that is running now.`,
   },
-  // See openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao#2975.
+  // See openbao-helm values.yaml (its default names nobody); NVIDIA/nvcf#820; openbao/openbao#2975.
   {
     id: "raft-join",
     stage: "replicas",

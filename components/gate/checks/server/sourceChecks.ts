@@ -36,7 +36,7 @@ const SEAL_CHANGES = "the seal is being changed, and step seal-migration unseals
 
 /** Checks the state of the running servers, and whether they can be migrated. */
 export const sourceChecks: readonly Check[] = [
-  // See openbao#1423.
+  // See openbao/openbao#1423.
   {
     id: "source-unsealed",
     stage: "every",
@@ -124,7 +124,7 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: "Set config key carry to migrate for file storage, and to none or restore for one node on Raft.",
   },
-  // See openbao-helm values.yaml (OnDelete); github.com/devantler-tech/platform#1982, #1965.
+  // See openbao-helm values.yaml (OnDelete); devantler-tech/platform#1982, devantler-tech/platform#1965.
   {
     id: "values-match-store",
     stage: "every",
@@ -206,7 +206,7 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: ALREADY_MIGRATED,
   },
-  // See openbao-helm values.yaml (OnDelete); github.com/devantler-tech/platform#1965.
+  // See openbao-helm values.yaml (OnDelete); devantler-tech/platform#1965.
   {
     id: "pod-revision",
     stage: "cutover",
@@ -274,7 +274,7 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: `Write ${VALUES.replicas} as an odd number without quotes, also where a variable is substituted into it.`,
   },
-  // See mojaloop/project#4326; openbao#2274.
+  // See mojaloop/project#4326; openbao/openbao#2274.
   {
     id: "one-cluster",
     stage: "every",
@@ -301,7 +301,7 @@ export const sourceChecks: readonly Check[] = [
     },
     remedy: "Change nothing, and keep every volume, until you know which of the stores has your data.",
   },
-  // See github.com/devantler-tech/platform#1964, #2055.
+  // See devantler-tech/platform#1964, devantler-tech/platform#2055.
   {
     id: "servers-unsealed",
     stage: "verify",

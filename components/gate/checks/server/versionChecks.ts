@@ -119,7 +119,7 @@ export const versionChecks: readonly Check[] = [
     remedy:
       "After stage land, give the listener tls_cert_file and tls_key_file (https://openbao.org/docs/configuration/listener/tcp/).",
   },
-  // See openbao#2466, #2467, #2846.
+  // See openbao/openbao#2466, openbao/openbao#2467, openbao/openbao#2846.
   {
     id: "version-source",
     stage: "cutover",
@@ -194,7 +194,7 @@ export const versionChecks: readonly Check[] = [
     },
     remedy: (config, _now, state) => ["Migrate first, and upgrade afterwards.", ...pinVersion(config, state)],
   },
-  // See openbao#2846; OpenBao's notice that file storage is deprecated.
+  // See openbao/openbao#2846; OpenBao's notice that file storage is deprecated.
   {
     id: "version-pinned",
     stage: "cutover",

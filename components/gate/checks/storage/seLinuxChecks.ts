@@ -51,7 +51,7 @@ export const seLinuxChecks: readonly Check[] = [
       waive("selinux-level", "SELinux is not enforcing", config, now),
     ],
   },
-  // See bottlerocket#2417.
+  // See bottlerocket-os/bottlerocket#2417.
   {
     ...SHARED,
     id: "selinux-enforced",

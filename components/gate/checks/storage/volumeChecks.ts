@@ -102,7 +102,7 @@ export const volumeChecks: readonly Check[] = [
     },
     remedy: shareVolumeRemedy({ resource: "zfsvolumes.zfs.openebs.io", name: "VOLUME" }),
   },
-  // See dc-tec#341; vault#31732.
+  // See dc-tec/openbao-operator#341; hashicorp/vault#31732.
   {
     id: "raft-leftovers",
     stage: "replicas",
@@ -302,7 +302,8 @@ export const volumeChecks: readonly Check[] = [
     remedy: `Create a PersistentVolume for each claim of each follower. To count them, this check needs permission to list persistentvolumes (${docsPath("security.md#kubernetes-permissions")}).`,
   },
   claimSizeCheck,
-  // See openbao-helm 81a328b, 33bdef7; vault-helm#658.
+  // A StatefulSet's podManagementPolicy is immutable, and the chart has changed its default from Parallel to
+  // OrderedReady. See the commits 81a328b and 33bdef7 of openbao/openbao-helm.
   {
     id: "immutable-fields",
     stage: "cutover",
@@ -393,7 +394,7 @@ export const volumeChecks: readonly Check[] = [
     remedy: ({ release }) =>
       `Expand the claim data-${release}-0 before the cutover. Its StorageClass must have allowVolumeExpansion. The next preview then shows how the followers get the same size.`,
   },
-  // See vault#18943; kubriX#519.
+  // See hashicorp/vault#18943; suxess-it/kubriX#519.
   {
     id: "audit-room",
     stage: "every",

@@ -17,7 +17,8 @@ import type { OwnerInChain } from "./readFlux";
 
 /** Checks for Flux objects and settings that could undo or disturb the cutover. */
 export const fluxChecks: readonly Check[] = [
-  // See flux2#5341; sylva-core#1895.
+  // Suspending a Kustomization does not stop its HelmRelease (fluxcd/flux2#5341), and a Kustomization that
+  // reconciles can remove spec.suspend from the objects that it applies.
   {
     id: "owners-known",
     stage: "cutover",
@@ -127,7 +128,7 @@ export const fluxChecks: readonly Check[] = [
     remedy:
       "Merge urgent changes before stage cutover, and continue to stage land soon after it. Or remove the HelmRelease's Kustomization from their spec.dependsOn.",
   },
-  // See helm-controller#1559; flux2#5916.
+  // See fluxcd/flux2#5916.
   {
     id: "flux-remediation",
     stage: "cutover",

@@ -44,7 +44,8 @@ describe("check selinux-level (F22)", () => {
     assert.equal(await outcomeOn("Fedora CoreOS 39", { "openshift.io/sa.scc.mcs": "s0:c26,c5" }), "NONE"));
 });
 
-// See bottlerocket#2417, and its packages/selinux-policy/mcs.cil: a process needs all categories of a file.
+// See bottlerocket-os/bottlerocket#2417, and its packages/selinux-policy/mcs.cil: a process needs all
+// categories of a file.
 describe("check selinux-enforced (F22)", () => {
   const securityContext = { seLinuxOptions: { level: "s0:c1,c2,c3" } };
   const onBottlerocket = (node = 0, fixture = standaloneFixture()) =>
