@@ -39,15 +39,18 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   const run = { preview: pulumi.runtime.isDryRun(), stack: pulumi.getStack() };
   const status = statusOf(state, config, { stack: run.stack, context: contextOf(config, gate) });
   const report = { ...gate.report, status, place: placeOf(config, status), isUpdate: !run.preview };
-  const isAsked = run.preview && boundPlanFile() !== undefined;
-  const screen = isAsked
+  // The `stage` command saves its preview in a file, together with the screen that it shows for approval.
+  const needsApprovalScreen = run.preview && boundPlanFile() !== undefined;
+  const screen = needsApprovalScreen
     ? await screenOf({ ...gate, report }, readableConfig(result), targetLine(status))
     : undefined;
-  // If a server has stopped answering, nearly every fact differs from the preview. Report only that cause,
-  // and not the list of differences.
-  const isCause = !run.preview && blocks(report) && hasNoAnswers(report);
-  const changed = isCause ? [] : bindPlan({ ...gate, report }, { ...run, ...(screen && { screen }) });
-  const verdict = { ...report, config: [...report.config, ...changed] };
+  // An update reports each fact that has changed since its preview. If a server has stopped answering, nearly
+  // every fact has changed, so the update reports only that cause.
+  const isBlockedByMissingAnswers = !run.preview && blocks(report) && hasMissingAnswers(report);
+  const changesSincePreview = isBlockedByMissingAnswers
+    ? []
+    : bindPlan({ ...gate, report }, { ...run, ...(screen && { screen }) });
+  const verdict = { ...report, config: [...report.config, ...changesSincePreview] };
   if (!run.preview && blocks(verdict)) noteRefusal(shortReport(verdict));
   await assertGate(verdict);
   if (kube === undefined) throw new Error("the gate passed without a cluster; this is a bug");
@@ -56,7 +59,8 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   return { ...gate, config: { ...config, namespaceUid }, kube, journal: valueOr(state.journal, []) };
 }
 
-function hasNoAnswers({ unhealthy, rows }: GateReport): boolean {
+/** Returns true if the server is unhealthy, or if a check could not read the data that it needs. */
+function hasMissingAnswers({ unhealthy, rows }: GateReport): boolean {
   const isUnread = ({ outcome, judgement }: Row): boolean =>
     outcome === "UNKNOWN" && judgement.unread !== undefined;
   return unhealthy !== undefined || rows.some(isUnread);
