@@ -73,6 +73,8 @@ const READS = [
   "keepCache",
 ] as const;
 
+type CopyContext = StepContext<NextPodFields | RaftConfigFields | "discardEdits" | "valuesFile">;
+
 export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
   id: "stop",
   reads: READS,
@@ -129,48 +131,27 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
   },
 
   async act(ctx): Promise<Facts<"stop"> | void> {
-    // An earlier run may have prepared the copy, from results that this run is about to replace.
+    // An earlier run may have added the init container that copies the data. That container relies on results
+    // of steps that this run is about to repeat, so it is removed first.
     await removeCopyContainer(ctx);
     const current = await readServerState(ctx);
     const { statefulSet, pod0 } = current;
-    // An earlier run has scaled the StatefulSet to 0 and then died. The server no longer answers, so the
-    // checks below are skipped.
+    // If an earlier run scaled the StatefulSet to 0 and then died, the server can no longer answer the last
+    // checks. Only its pods remain to be stopped.
     if (statefulSet.spec?.replicas === 0) {
       announceOutage(ctx);
       return stopPods(ctx, await serverPods(ctx));
     }
-    // A run that has died while it took the values back leaves the config for Raft behind them.
-    const valuesSelectRaft =
-      current.valuesSelectRaft || (current.status0 === undefined && (await rendersRaft(ctx)));
-    const isUp = !isBlockedByGuard(ctx, { ...current, valuesSelectRaft });
-    if (isUp) await repeatPreStopSteps(ctx);
-    else
-      ctx.log(
-        "the server was restarted with the Helm values for Raft. OpenBao is NOT available until its data is migrated",
-      );
-    // Check the key again: the repeated steps take minutes on a large store, and the Secret may have changed
-    // in the meantime.
-    const unsealMethod =
-      ctx.input.method.fromFileStorage &&
-      (await assertProven(ctx, "Repeat stage backup, which tests the new key."));
-    await refuseObstacle(ctx);
-    await refuseUnready(ctx, pod0?.spec?.nodeName);
-    // Check this before the Helm values are applied, because with updateStrategy RollingUpdate applying them
-    // already replaces the pod.
-    if (isUp) await proveSoleSuccessor(ctx, "cutover");
-    await refuseUnwatchedOutage(() => staysAvailable(ctx));
-    // With updateStrategy RollingUpdate, the Helm values begin the outage.
-    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") {
-      await holdVolumes(ctx, "run");
-      await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
-      outlastLostConnection();
-    }
-    if (unsealMethod === "people")
+    const { needsKeyHolders } = await runLastChecks(ctx, current);
+    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") await prepareForRollingUpdate(ctx);
+    if (needsKeyHolders)
       ctx.log(
         "the server stops now. The key holders are asked for their key shares as soon as the data is on Raft",
       );
-    if (ctx.input.method.fromFileStorage && (await prepareCopy(ctx, current)))
-      return restartServer(ctx, pod0?.metadata?.uid);
+    if (ctx.input.method.fromFileStorage) {
+      await applyAndCheckRaftValues(ctx, current);
+      if (await tryAddCopyContainer(ctx)) return restartServer(ctx, pod0?.metadata?.uid);
+    }
     await stopAllServers(ctx, "cutover", () => beginOutage(ctx, "run"));
   },
 
@@ -188,24 +169,74 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
 };
 
 /**
- * Does the parts of the migration that are possible while the server is running: applies the Helm values for
- * Raft, and adds the init container that will copy the data.
- * @returns false if the pod cannot have that container
+ * Checks that the server can be stopped, and that it can be started and unsealed afterwards.
+ * @returns whether the key holders will have to unseal the migrated data
+ * @throws Refused if a check fails
  */
-async function prepareCopy(
-  ctx: StepContext<NextPodFields | RaftConfigFields | "discardEdits" | "valuesFile">,
+async function runLastChecks(
+  ctx: StepContext<(typeof READS)[number]>,
   current: ServerState,
-): Promise<boolean> {
+): Promise<{ needsKeyHolders: boolean }> {
+  const isUp = !(await wasRestartedTooEarly(ctx, current));
+  if (isUp) await repeatPreStopSteps(ctx);
+  else
+    ctx.log(
+      "the server was restarted with the Helm values for Raft. OpenBao is NOT available until its data is migrated",
+    );
+  // The key is checked again, because the repeated steps take minutes on a large store, and the Secret may
+  // have changed in the meantime.
+  const unsealMethod = ctx.input.method.fromFileStorage
+    ? await assertProven(ctx, "Repeat stage backup, which tests the new key.")
+    : undefined;
+  await refuseObstacle(ctx);
+  await refuseUnready(ctx, current.pod0?.spec?.nodeName);
+  // The next pod must be proven able to start before the Helm values are applied, because with updateStrategy
+  // RollingUpdate applying them already replaces the pod.
+  if (isUp) await proveSoleSuccessor(ctx, "cutover");
+  await refuseUnwatchedOutage(() => staysAvailable(ctx));
+  return { needsKeyHolders: unsealMethod === "people" };
+}
+
+/** Returns true if the server is down because it was restarted with the config for Raft before its data was copied. */
+async function wasRestartedTooEarly(ctx: StepContext, current: ServerState): Promise<boolean> {
+  // If a run died while it was reverting the Helm values, the rendered config can still select Raft although
+  // the values no longer do.
+  const selectsRaft = current.valuesSelectRaft || (current.status0 === undefined && (await rendersRaft(ctx)));
+  return isBlockedByGuard(ctx, { ...current, valuesSelectRaft: selectsRaft });
+}
+
+/**
+ * With updateStrategy RollingUpdate, applying the Helm values replaces the pod and so begins the outage. The
+ * preparations that otherwise directly precede the stop are therefore made before the values are applied.
+ */
+async function prepareForRollingUpdate(ctx: StepContext): Promise<void> {
+  await holdVolumes(ctx, "run");
+  await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
+  outlastLostConnection();
+}
+
+/**
+ * Applies the Helm values for Raft. If the old server is still available afterwards, it also checks the objects
+ * that the chart has rendered, because a refusal then causes no outage.
+ */
+async function applyAndCheckRaftValues(ctx: CopyContext, current: ServerState): Promise<void> {
   await applyRaftValues(ctx, current);
-  if (await staysAvailable(ctx)) {
-    await refuseOverriddenValues(ctx);
-    await refuseUnplannedChanges(ctx);
-    await proveSoleSuccessor(ctx, "cutover");
-    await refuseUntriedConfig(ctx);
-    await refuseUnsuitableConfig(ctx);
-    // The issuers are read once more, as late as possible. Step restore-issuer notices a change that this has missed.
-    await recordOldIssuers(ctx).catch(throwIfStopped);
-  }
+  if (!(await staysAvailable(ctx))) return;
+  await refuseOverriddenValues(ctx);
+  await refuseUnplannedChanges(ctx);
+  await proveSoleSuccessor(ctx, "cutover");
+  await refuseUntriedConfig(ctx);
+  await refuseUnsuitableConfig(ctx);
+  // The issuers are read once more, as late as possible. A failure to read them does not stop the cutover,
+  // because step restore-issuer notices any change that is missed here.
+  await recordOldIssuers(ctx).catch(throwIfStopped);
+}
+
+/**
+ * Adds the init container that copies the data when the server's pod next starts.
+ * @returns false if the pod cannot have that container, so that a Job has to copy the data
+ */
+async function tryAddCopyContainer(ctx: CopyContext): Promise<boolean> {
   const job = await migrateJob(ctx);
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   const obstacle = await addCopyContainer(ctx, {
