@@ -12,7 +12,7 @@ import {
   type Check,
 } from "../check";
 import { peerOf } from "../../../openbao/openBaoStatus";
-import { notKnown, valueOr } from "../../read/observed";
+import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../derived/progress";
 import { rollbackState } from "../../../run/rollbackState";
 import { hasRun, isSetAside } from "../../../run/setAside";
@@ -117,27 +117,28 @@ export const volumeChecks: readonly Check[] = [
       const expected = "no data PersistentVolumeClaim for a replica that is not running";
       return judgeExisting(state.statefulSet, "the StatefulSet", expected, (set) =>
         judgeObserved(state.claims, expected, (claims) => {
-          const from = Math.max(1, set.replicas);
           if (!state.journal.known) return unread(state.journal.why, expected);
           const journal = state.journal.value;
           const { underWay, cancellable } = rollbackState(journal);
           if (underWay && cancellable === "never") return notApplicable("a rollback has to end first");
-          const left = claims.filter(
-            (claim) =>
-              claim.template === "data" &&
-              claim.ordinal >= from &&
-              claim.ordinal < config.replicas &&
-              !isSetAside(journal, claim.ordinal, claim.uid),
+          const firstMissingFollower = Math.max(1, set.replicas);
+          const claimsWithoutPod = claims.filter(
+            ({ template, ordinal, uid }) =>
+              template === "data" &&
+              ordinal >= firstMissingFollower &&
+              ordinal < config.replicas &&
+              !isSetAside(journal, ordinal, uid),
           );
-          const peers = valueOr(valueOr(state.token, undefined)?.peers ?? notKnown(""), undefined);
-          // A follower whose pod this program stopped again is not a voter. Its PersistentVolumeClaim is not
-          // a leftover, because the step that adds this follower restarts the pod.
-          const mayVote = ({ ordinal }: ClaimView) =>
-            peers === undefined || peerOf(peers, `${config.release}-${ordinal}`)?.voter === true;
-          const ours = left.filter((claim) => hasRun(journal, claim.ordinal));
-          const live = ours.filter(mayVote).map((claim) => claim.name);
-          if (live.length > 0) {
-            const found = `${live.join(", ")}: these claims belong to nodes of this Raft cluster, which was scaled down. Do not delete them`;
+          // The claim of a follower that has run during this migration is never a leftover. If that follower is
+          // a voter, somebody has scaled the cluster down. If it is not, this program has stopped its pod, and
+          // the step that adds the follower starts the pod again.
+          const voterClaims = claimsWithoutPod
+            .filter(
+              ({ ordinal }) => hasRun(journal, ordinal) && mayBeVoter(state, `${config.release}-${ordinal}`),
+            )
+            .map(({ name }) => name);
+          if (voterClaims.length > 0) {
+            const found = `${voterClaims.join(", ")}: these claims belong to nodes of this Raft cluster, which was scaled down. Do not delete them`;
             return fail(
               found,
               `a StatefulSet of ${config.replicas} replicas`,
@@ -145,10 +146,12 @@ export const volumeChecks: readonly Check[] = [
             );
           }
           if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
-          const stale = left.filter((claim) => !ours.includes(claim)).map((claim) => claim.name);
-          return stale.length === 0
+          const leftovers = claimsWithoutPod
+            .filter(({ ordinal }) => !hasRun(journal, ordinal))
+            .map(({ name }) => name);
+          return leftovers.length === 0
             ? pass("none", expected)
-            : fail(shortList(stale), expected, leftoversRemedy(state, stale));
+            : fail(shortList(leftovers), expected, leftoversRemedy(state, leftovers));
         }),
       );
     },
@@ -479,6 +482,13 @@ function findClaimsNeedingVolumes(state: ClusterState, release: string, replicas
       })),
     )
     .filter(({ name }) => !claims.some((one) => one.name === name && one.phase === "Bound"));
+}
+
+/** Returns true if the pod is a voter of the Raft cluster, or if the list of peers could not be read. */
+function mayBeVoter(state: ClusterState, pod: string): boolean {
+  const observedPeers = valueOr(state.token, undefined)?.peers;
+  const peers = observedPeers && valueOr(observedPeers, undefined);
+  return peers === undefined || peerOf(peers, pod)?.voter === true;
 }
 
 function normaliseSize(quantity: string | undefined): string | undefined {
