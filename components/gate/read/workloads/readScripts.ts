@@ -17,6 +17,12 @@ export interface ContainerScript extends Script {
   readonly container: unknown;
 }
 
+interface MountedFile {
+  /** The file's path in the container. */
+  readonly path: string;
+  readonly text: string;
+}
+
 const MAX_SCRIPT = 65_536;
 const SCRIPT_FILE = /\/[\w./-]{1,250}\.(?:sh|bash|py)\b/g;
 
@@ -108,33 +114,51 @@ async function withFiles(script: Script, pod: unknown, container: unknown, read:
   }
 }
 
-/** Returns the files from ConfigMaps. Of the files from Secrets, it returns only those in `scripts`. */
+/**
+ * Returns the files that the container mounts from ConfigMaps, and the scripts that it mounts from Secrets. A Secret
+ * is read only if its mount path leads to one of `scriptPaths`, and its other files are left out.
+ */
 async function mountedFiles(
   pod: unknown,
   container: unknown,
-  scripts: readonly string[],
+  scriptPaths: readonly string[],
   read: ReadData,
-): Promise<{ path: string; text: string }[]> {
-  const files = listAt(container, "volumeMounts").flatMap((mount) => {
-    const volume = listAt(pod, "volumes").find((one) => textAt(one, "name") === textAt(mount, "name"));
-    const folder = textAt(mount, "mountPath") ?? "";
-    return [volume, ...listAt(volume, "projected", "sources")].map(async (source) => {
-      const secret = scripts.some((path) => path.startsWith(folder)) ? at(source, "secret") : undefined;
-      const reference = secret ?? at(source, "configMap");
-      const name = textAt(reference, "secretName") ?? textAt(reference, "name");
-      if (name === undefined) return [];
-      const items = listAt(reference, "items");
-      const data = await read(secret === undefined ? "configmaps" : "secrets", name);
-      return Object.entries(data).flatMap(([key, text]) => {
-        const item = items.find((one) => textAt(one, "key") === key);
-        const inside = posix.relative(textAt(mount, "subPath") ?? "", textAt(item, "path") ?? key);
-        const path = posix.join(folder, inside);
-        const isMounted = (items.length === 0 || item !== undefined) && !inside.startsWith("..");
-        return isMounted && (secret === undefined || scripts.includes(path)) ? [{ path, text }] : [];
-      });
-    });
-  });
+): Promise<MountedFile[]> {
+  const filesOfSource = async (mount: unknown, source: unknown): Promise<MountedFile[]> => {
+    const mayHoldScript = scriptPaths.some((path) => path.startsWith(textAt(mount, "mountPath") ?? ""));
+    const secret = mayHoldScript ? at(source, "secret") : undefined;
+    const reference = secret ?? at(source, "configMap");
+    // A Secret volume has the field secretName. A ConfigMap volume and a projected source have the field name.
+    const name = textAt(reference, "secretName") ?? textAt(reference, "name");
+    if (name === undefined) return [];
+    const data = await read(secret === undefined ? "configmaps" : "secrets", name);
+    const files = filesInMount(mount, listAt(reference, "items"), data);
+    return secret === undefined ? files : files.filter(({ path }) => scriptPaths.includes(path));
+  };
+  const files = listAt(container, "volumeMounts").flatMap((mount) =>
+    volumeSources(pod, mount).map((source) => filesOfSource(mount, source)),
+  );
   return (await Promise.all(files)).flat();
+}
+
+/** Returns the volume that the mount names, followed by its sources if it is a projected volume. */
+function volumeSources(pod: unknown, mount: unknown): unknown[] {
+  const volume = listAt(pod, "volumes").find((one) => textAt(one, "name") === textAt(mount, "name"));
+  return [volume, ...listAt(volume, "projected", "sources")];
+}
+
+/**
+ * Returns the files that a mount makes from the data of a ConfigMap or Secret. If the volume has `items`, it contains
+ * only their keys, at their paths. If the mount has a subPath, the container sees only that part of the volume.
+ */
+function filesInMount(mount: unknown, items: readonly unknown[], data: Texts): MountedFile[] {
+  return Object.entries(data).flatMap(([key, text]) => {
+    const item = items.find((one) => textAt(one, "key") === key);
+    if (items.length > 0 && item === undefined) return [];
+    const pathInMount = posix.relative(textAt(mount, "subPath") ?? "", textAt(item, "path") ?? key);
+    if (pathInMount.startsWith("..")) return [];
+    return [{ path: posix.join(textAt(mount, "mountPath") ?? "", pathInMount), text }];
+  });
 }
 
 /** Removes comments, and joins continued lines. */
