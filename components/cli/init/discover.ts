@@ -130,23 +130,15 @@ export async function discover(
     migration?.settings ?? {},
     secrets.filter(({ name }) => name !== ofOther),
   );
-  const hasKeys = (keySecret?.unsealKeys.length ?? 0) > 0;
-  const config = configSchema.parse({
-    stage: "network",
-    context,
-    namespace,
-    release,
-    delivery: delivery ?? "external",
-    tls: ca,
-    ...(hasKeys ? { keySecret: { name: keySecret?.name } } : { unseal: "people" }),
-  });
-  // Settings that a migration has stored name a verified CA. Settings that are derived from the cluster name only a guess.
-  const isCaStored = migration?.settings.tls !== undefined && migration.whyDerived === undefined;
-  const otherCas = isCaStored ? [] : cas.slice(1);
+  const config = provisionalConfig(context, server, { delivery, tls: ca, keySecret });
+  // The CA in a migration's stored settings has been verified. Any other CA is a guess, so the remaining
+  // candidates are tried as well.
+  const isCaVerified = migration?.settings.tls !== undefined && migration.whyDerived === undefined;
+  const otherCas = isCaVerified ? [] : cas.slice(1);
   const { tls, seal, autoUnseal, diagnosis } = await diagnoseWithAnyCa(config, otherCas, connect);
   // If the server answers, its storage type is used, because the server config may select a storage other
   // than the one that contains the data. The diagnosis reports such a mismatch.
-  const storage = seal === undefined ? configuredStorage : seal.initialized ? seal.storageType : undefined;
+  const storage = seal === undefined ? configuredStorage : initializedStorage(seal);
   const argoCd = await read(() => deliveryOf(config).override?.source(kube, server));
   const here = await read(() => readLiveInstallation(kube, config));
   const followsGit = argoCd !== undefined || textAt(here?.owner, "kind") === "Kustomization";
@@ -178,6 +170,34 @@ export async function discover(
     ...(migration && { migration }),
     ...(neighbours && { neighbours }),
   };
+}
+
+/** Returns a config that is sufficient to connect to the server and diagnose it, before a stack exists. */
+function provisionalConfig(
+  context: string,
+  { namespace, release }: FoundServer,
+  found: {
+    readonly delivery: Delivery | undefined;
+    readonly tls: Partial<TlsConfig> | undefined;
+    readonly keySecret: LikelyKeySecret | undefined;
+  },
+): MigrationConfig {
+  const { delivery, tls, keySecret } = found;
+  const hasUnsealKeys = keySecret !== undefined && keySecret.unsealKeys.length > 0;
+  return configSchema.parse({
+    stage: "network",
+    context,
+    namespace,
+    release,
+    delivery: delivery ?? "external",
+    tls,
+    ...(hasUnsealKeys ? { keySecret: { name: keySecret.name } } : { unseal: "people" }),
+  });
+}
+
+/** Returns the server's storage type, or undefined if that storage is not initialized and so holds no data. */
+function initializedStorage(seal: SealStatus): string | undefined {
+  return seal.initialized ? seal.storageType : undefined;
 }
 
 /** Returns the key Secret that the settings name, with those keys that exist. Without such settings, it is guessed. */
