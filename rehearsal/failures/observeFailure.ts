@@ -131,8 +131,8 @@ export function servedAgainMs(load: LoadLog, client: string, sinceMs: number): n
 }
 
 /**
- * Waits until the failure shows, and leaves it in place until the limit has passed by `OBSERVED_MS`. If connected
- * clients are stuck, it also outlasts their timeout, to show whether that frees them.
+ * Waits until the failure shows, and leaves it in place for `OBSERVED_MS` beyond the time in which requests may fail.
+ * If connected clients are stuck, it also waits beyond their timeout, to show whether the timeout frees them.
  */
 async function follow(
   cluster: LandedCluster,
@@ -147,15 +147,21 @@ async function follow(
     return (await failure.shows(now, victim, cluster)) && now;
   };
   const pod = await waitFor(`${name} to show that ${event}`, POD_SECONDS, failedPod, POLL_MS);
-  const sinceMs =
-    limitAfter === undefined ? Date.now() : limitAfter === "the kill" ? injectedMs : notReadySince(pod);
-  const limitMs = sinceMs + (limitAfter === undefined ? 0 : LIMIT_MS);
-  const timeoutMs = failure.frees === undefined ? 0 : injectedMs + GO_TIMEOUT_MS;
-  await delay(Math.max(0, Math.max(limitMs, timeoutMs) + OBSERVED_MS - Date.now()));
+  const sinceMs = startOfLimit(failure, pod, injectedMs);
+  const requestsMayFailUntilMs = limitAfter === undefined ? sinceMs : sinceMs + LIMIT_MS;
+  const clientsAreStuckUntilMs = failure.frees === undefined ? 0 : injectedMs + GO_TIMEOUT_MS;
+  const observeUntilMs = Math.max(requestsMayFailUntilMs, clientsAreStuckUntilMs) + OBSERVED_MS;
+  await delay(Math.max(0, observeUntilMs - Date.now()));
   const routing = await servicesRoutingTo(cluster.kube, services, name);
   if ((await failedPod()) === false)
     throw new Error(`${name} recovered before the rehearsal undid the failure`);
   return { injectedMs, sinceMs, undoneMs: Date.now(), routing };
+}
+
+/** Returns the moment that `Failure.limitAfter` names. If no request may fail, it returns the current time. */
+function startOfLimit({ limitAfter }: Failure, failedPod: ServerPod, injectedMs: number): number {
+  if (limitAfter === undefined) return Date.now();
+  return limitAfter === "the kill" ? injectedMs : notReadySince(failedPod);
 }
 
 /** Kubernetes rounds this time down to a whole second, which can only shorten the limit. */
