@@ -46,29 +46,33 @@ export function sourcePermissions(plural: string): KubePermission[] {
 }
 
 /**
- * Returns the permissions that the stages that switch to Raft (cutover) and make that permanent (land) need
- * for the Kustomization and the ResourceSets that apply the HelmRelease. They suspend these and watch that
- * they stay suspended, make the Kustomization's source fetch the newest revision before resuming (as a
- * rollback also does), and read the variables that it substitutes.
+ * Returns the permissions that are needed for the HelmRelease's owners, which are the Kustomization and the
+ * ResourceSets that apply it. Stages cutover and land use these permissions to:
+ * - suspend the owners, and watch that they stay suspended;
+ * - make the Kustomization's source fetch the newest revision before the owners are resumed, as a rollback
+ *   also does;
+ * - read the variables that the Kustomization substitutes.
  */
 export async function ownerPermissions(
   kube: KubeReader,
   helmRelease: KubeObject | undefined,
 ): Promise<KubePermission[]> {
-  // If an owner cannot be read, the check of its permissions reports that.
-  const get = <T extends KubeObject>(path: string) => kube.get<T>(path).catch(() => ({}) as T);
-  const paused = await pausedOwners({ get }, helmRelease);
-  // If the HelmRelease is in a template, the commit arrives through the Kustomization above the ResourceSets.
-  const above = isAppliedByResourceSet(helmRelease) ? applierOf(paused[0]?.object) : undefined;
+  // An owner that cannot be read counts as an empty object. The check of its permissions reports the cause.
+  const getOrEmpty = <T extends KubeObject>(path: string) => kube.get<T>(path).catch(() => ({}) as T);
+  const owners = await pausedOwners({ get: getOrEmpty }, helmRelease);
+  // If a ResourceSet applies the HelmRelease, the migration's commit reaches the cluster through the
+  // Kustomization that applies the outermost ResourceSet. The same permissions are needed for it.
+  const outerApplier = isAppliedByResourceSet(helmRelease) ? applierOf(owners[0]?.object) : undefined;
+  const appliers = outerApplier === undefined ? owners : [...owners, outerApplier];
   const permissionsFor = async ({ kind, namespace, path }: Applier): Promise<KubePermission[]> => {
     if (kind === "ResourceSet") return within(RESOURCE_SET_PERMISSIONS, namespace);
-    const source = sourceOf(await get<Kustomization>(path), namespace);
+    const source = sourceOf(await getOrEmpty<Kustomization>(path), namespace);
     return [
       ...within(OWNER_PERMISSIONS, namespace),
       ...(source === undefined ? [] : within(sourcePermissions(pluralOf(source)), source.namespace)),
     ];
   };
-  return (await Promise.all([...paused, ...(above ? [above] : [])].map(permissionsFor))).flat();
+  return (await Promise.all(appliers.map(permissionsFor))).flat();
 }
 
 function within(all: readonly KubePermission[], namespace: string): KubePermission[] {
