@@ -1,11 +1,9 @@
 // Proves in the trial migration that a new pod could lead: it can open every audit log, loads every plugin that works on the
 // running server, and has the files that the mounts name.
-import type { V1Container } from "@kubernetes/client-node";
 import { posix } from "node:path";
 import { bao, rollback } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
-import { serverContainer } from "../../cluster/serverContainer";
-import { placeOf, type PathPlace } from "../../jobs/pathPlace";
+import { placeOf } from "../../jobs/pathPlace";
 import { TRIAL, TRIAL_SOURCE } from "../../jobs/stepJobs";
 import { helperContainers } from "../../jobs/trialContainers";
 import { deadMounts, workingMounts } from "../../openbao/deadMounts";
@@ -21,12 +19,11 @@ import { TestFailed, type RunningTestPod, type TestPodContent } from "../../serv
 import type { LeadTest } from "../../server/trialRun";
 import { clean } from "../../text/text";
 import { acceptIds } from "../comparisonVerdict";
+import { absentMaker, canWrite, postStartCommand } from "./fileMakers";
 import { pluginType, type Need, type ServerNeeds } from "./serverNeeds";
 
 const UNCHANGED = "The server keeps running, and nothing was migrated";
 const ALLOW_DOWNLOAD = `If a NetworkPolicy allows its download only to the servers' pods, also allow the pod with the label app=${TRIAL}.`;
-/** Matches the command line of a hook or container that may create a file or a folder. */
-const CREATES_FILES = /\b(?:mkdir|cp|mv|ln|tar|install|wget|curl)\b/;
 
 /**
  * Returns a keyed digest of what a trial has to prove about these needs, or undefined if there is nothing to prove. A trial
@@ -92,7 +89,7 @@ export class LeadProver implements LeadTest {
 
   /** @throws Refused if the test server has exited because it lacks plugin_directory, as OpenBao 2.6 does */
   async judgeExit(pod: TestPodContent, said: string): Promise<void> {
-    const { needs } = this.server;
+    const { set, needs } = this.server;
     const folder = needs.find(({ kind }) => kind === "folder");
     if (folder === undefined || !this.fails(this.testOf(folder), pod) || !/plugin/i.test(said)) return;
     this.refuseFailedInit(pod);
@@ -103,7 +100,10 @@ export class LeadProver implements LeadTest {
         "I52",
         [
           ...this.rollbackFirst(),
-          "Provide that folder in the image or with an init container. If you have set the config key trial.containers, list that container there. If you have set jobImage, that image needs the folder, too.",
+          // A volume in that place would hide the plugins that the server's image has.
+          ...(placeOf(set, folder.path).kind === "container"
+            ? ["Provide that folder in the server's image, and also in jobImage if you have set that."]
+            : [...missingFileRemedy(this.ctx.input, set, [folder]), ...this.leftOutAdvice(pod)]),
         ],
       );
     const plugins = needs.filter(({ kind }) => kind === "plugin");
@@ -201,35 +201,12 @@ export class LeadProver implements LeadTest {
       return `the trial's pod (label app=${TRIAL}) could not download and start it, for example because of a NetworkPolicy`;
     // An init container that has never worked excuses nothing: if it fails in the next pod, too, OpenBao stays down.
     if (this.untriedMaker(need, running) !== undefined) return undefined;
-    const maker = this.absentMaker(need, running.leftOut);
+    const maker = absentMaker(set, need, running.leftOut);
     if (maker !== undefined) return `${maker}, which may provide it, did not run in the trial`;
     if (need.kind === "log" || need.kind === "folder" || need.mount !== undefined) return undefined;
     // The running pod may have the only copy of a database plugin, and no request can show that it is unused.
     if (need.isInCatalog === true || this.testOnFirstServer(need) !== undefined) return undefined;
     return "the trial's pod lacks that file, and it is not known whether the running server has it";
-  }
-
-  /** Returns the hook or container that may create the file in a real pod, and that the test pod lacks. */
-  private absentMaker({ kind, path }: Need, leftOut: readonly string[]): string | undefined {
-    const pod = this.server.set.spec?.template.spec;
-    const place = placeOf(this.server.set, path);
-    const folder = kind === "folder" ? path : posix.dirname(path);
-    const mayCreate = (words: readonly string[] = [], at = folder): boolean =>
-      CREATES_FILES.test(words.join(" ")) && words.join(" ").includes(posix.basename(at));
-    if (mayCreate(serverContainer(pod?.containers)?.lifecycle?.postStart?.exec?.command))
-      return "the postStart hook";
-    const isMaker = ({ command = [], args = [], volumeMounts = [] }: V1Container): boolean => {
-      // A container may mount the volume at another path than the server does.
-      const own = volumeMounts.filter(({ name }) => name === place.mount?.name);
-      const inside = posix.relative(place.mount?.mountPath ?? "/", folder);
-      const folders = [folder, ...own.map(({ mountPath }) => posix.join(mountPath, inside))];
-      return folders.some((at) => mayCreate([...command, ...args], at));
-    };
-    const { inits, sidecars } = helperContainers(pod);
-    const maker = [...inits, ...sidecars].find(
-      (one) => leftOut.includes(one.name) && canWrite(one, place) && isMaker(one),
-    );
-    return maker && `the container ${maker.name}`;
   }
 
   /** @throws Refused if an init container has failed on an empty volume on which a new server needs a file */
@@ -259,7 +236,7 @@ export class LeadProver implements LeadTest {
       .find(({ name }) => leftOut.includes(name) && untriedInits.includes(name))?.name;
   }
 
-  /** A container that is left out may provide a file although its command does not show that, for example with a script. */
+  /** A hook or container that is left out may provide a file although its command does not show that, for example with a script. */
   private leftOutAdvice({ failedInits }: TestPodContent): string[] {
     return [
       ...failedInits.map(
@@ -269,7 +246,12 @@ export class LeadProver implements LeadTest {
       ...(this.ctx.input.trial?.containers === undefined
         ? []
         : [
-            "Add each init container that provides such a file to the config key trial.containers, or the trial does not run it.",
+            "Also add each new init container to the config key trial.containers, and any other that provides such a file and can work in the trial's pod.",
+          ]),
+      ...(postStartCommand(this.server.set) === undefined
+        ? []
+        : [
+            "The trial does not run the postStart hook. Use these values even if that hook provides the file, because OpenBao can be unsealed before the hook has finished.",
           ]),
     ];
   }
@@ -304,7 +286,7 @@ export class LeadProver implements LeadTest {
     const [failedInit] = missing.flatMap((need) => this.untriedMaker(need, running) ?? []);
     throw new TestFailed(
       `${this.subject()} would lack a file that it needs: ${listed(found)}. ` +
-        `${isLostAtRestart ? "Do not restart the server, because its next pod would lack it, too" : "Each new server starts with empty volumes"}. ${UNCHANGED}`,
+        `${isLostAtRestart ? "Do not restart the server, because its next pod may lack it, too" : "Each new server starts with empty volumes"}. ${UNCHANGED}`,
       "I52",
       [
         ...this.rollbackFirst(),
@@ -359,10 +341,6 @@ async function deadOn(server: OpenBao, token: Credential, needs: readonly Need[]
     needs.flatMap(({ mount }) => mount ?? []),
   );
   return needs.filter(({ mount }) => dead.some((one) => one === mount));
-}
-
-function canWrite({ volumeMounts = [] }: V1Container, { mount }: PathPlace): boolean {
-  return volumeMounts.some(({ name, readOnly }) => name === mount?.name && readOnly !== true);
 }
 
 function listed(items: readonly string[]): string {

@@ -190,6 +190,10 @@ describe("the trial migration and the audit devices (I52)", () => {
       },
       /the postStart hook/,
     ],
+    "a folder that the command of the server's container creates": [
+      { server: { args: ["mkdir -p /plugins/trail && exec bao server"] }, lacks: /./ },
+      /the command of the server's container/,
+    ],
   };
   for (const [what, [installation, why]] of Object.entries(NOT_PROVEN))
     it(`warns that it could not test an audit log in ${what}`, async () => {
@@ -197,6 +201,20 @@ describe("the trial migration and the audit devices (I52)", () => {
       assert.equal((await run()).needsNotProven, 1);
       assert.match(said(), /not proven .* needs \/plugins\/trail\/a\.log/);
       assert.match(said(), why);
+    });
+
+  const OTHER_HOOKS = {
+    "only enables the device":
+      "until wget -qO- $BAO_ADDR; do sleep 1; done; bao audit enable file file_path=/tmp/audit/a.log",
+    "enables the device with curl": `curl -d '{"options":{"file_path":"/tmp/audit/a.log"}}' $BAO_ADDR/v1/sys/audit/file`,
+    "copies a file with a similar path": "cp /tmp/audit-policy/p.hcl /home/audit/",
+    "runs a script": "/openbao/userconfig/setup.sh",
+  };
+  for (const [what, script] of Object.entries(OTHER_HOOKS))
+    it(`refuses a missing folder and mentions the postStart hook, if that hook ${what}`, async () => {
+      const server = { lifecycle: { postStart: { exec: { command: ["sh", "-c", script] } } } };
+      const { run } = await installed({ api: auditing("/tmp/audit/a.log"), server, lacks: /./ });
+      await refuses(run(), "I52", /cannot open \/tmp\/audit\/a\.log.*does not run the postStart hook/s);
     });
 });
 
@@ -227,6 +245,20 @@ describe("the trial migration and the plugins (I52)", () => {
   it("refuses a mount of a built-in engine whose name a missing plugin has taken since", async () => {
     const api = { ...plugin(), "GET sys/mounts": { "shelf/": { type: "shelf", uuid: "u" } } };
     await refuses((await installed({ ...COPIED, api })).run(), "I52", /mount shelf\/.*\/plugins\/shelf/s);
+  });
+
+  it("refuses a missing plugin although the server's command copies another file into its folder", async () => {
+    const server = { args: ["cp /openbao/config/values.hcl /plugins/storageconfig.hcl; bao server"] };
+    await refuses((await installed({ ...COPIED, server })).run(), "I52", /mount shelf\//);
+  });
+
+  it("only warns of a missing plugin that the postStart hook downloads", async () => {
+    const command = ["wget", "-O", "/plugins/shelf", "http://files/shelf"];
+    const { run } = await installed({
+      ...COPIED,
+      server: { lifecycle: { postStart: { exec: { command } } } },
+    });
+    assert.equal((await run()).needsNotProven, 1);
   });
 
   it("says to register a plugin again if the catalog no longer has it, also for one server", async () => {
@@ -311,11 +343,12 @@ describe("the trial migration and a plugin_directory that a new server lacks (I5
   const HAND_MADE = { config: 'plugin_directory = "/openbao/data/plugins"', lacks: /^folder / };
   const NO_FOLDER = "Error creating KMS plugin catalog: expand plugin directory: lstat: no such file";
 
-  async function runUntilExit(installation: Installation, said = NO_FOLDER) {
-    const { run, ends } = await installed({ ...HAND_MADE, ...installation });
+  async function runUntilExit(installation: Installation, said = NO_FOLDER, input = {}) {
+    const { run, ends, fixture } = await installed({ ...HAND_MADE, ...installation });
+    fixture.kube.patch(`${PODS}/openbao-0`, { spec: { ...installation.pod } });
     const whole = ends.log;
     ends.log = (job) => `${whole(job).split("@start")[0]}@result 28 ${JSON.stringify({ start: 1, said })}`;
-    return run();
+    return run(input);
   }
 
   it("refuses with an init container that creates the folder, if the test server exits for that reason", async () => {
@@ -331,6 +364,18 @@ describe("the trial migration and a plugin_directory that a new server lacks (I5
   it("refuses with an init container that provides the plugin, if one is mounted", async () => {
     const refused = await refuses(runUntilExit({ api: plugin() }), "I52", /mount shelf\//);
     assert.equal(valuesOf(refused)["extraInitContainers"]?.[0]?.command?.at(-2), SUM);
+  });
+
+  it("offers a separate init container for the folder, if the one that fills it is left out of the trial", async () => {
+    const command = ["oras", "pull", "-o", "/openbao/data/plugins", "shelf"];
+    const initContainers = [{ name: "pull", command, volumeMounts: [DATA] }];
+    const input = { trial: { containers: [] } };
+    const refused = await refuses(
+      runUntilExit({ pod: { initContainers } }, NO_FOLDER, input),
+      "I52",
+      /container pull/,
+    );
+    assert.equal(valuesOf(refused)["extraInitContainers"]?.[0]?.command?.[0], "mkdir");
   });
 
   it("does not blame the folder if the test server exits for another reason", async () => {
@@ -358,10 +403,11 @@ describe("the trial migration and an init container that it does not run (I52)",
     await refuses(run(NONE), "I52", /cannot open \/openbao\/data\/trail.*mkdir.*trial\.containers/s);
   });
 
-  it("only warns of a missing folder if the command of that container may create it", async () => {
-    const { run } = await withInit(["mkdir", "/openbao/data/trail"]);
-    assert.equal((await run(NONE)).needsNotProven, 1);
-  });
+  for (const program of ["mkdir", "prepare-logs"])
+    it(`only warns of a missing folder if that container passes it to ${program}`, async () => {
+      const { run } = await withInit([program, "/openbao/data/trail"]);
+      assert.equal((await run(NONE)).needsNotProven, 1);
+    });
 
   for (const [result, lacks] of Object.entries({ lacks: /^log /, has: /^$/ }))
     it(`refuses if that container has failed on an empty volume, and the pod ${result} the folder`, async () => {
