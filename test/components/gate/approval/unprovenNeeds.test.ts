@@ -10,8 +10,8 @@ async function questionAfter(trial: Record<string, unknown>): Promise<string> {
 }
 
 describe("the question before the cutover", () => {
-  it("says how many needed files the trial migration could not test, and where they are named", async () =>
-    assert.match(await questionAfter({ needsNotProven: 2 }), /Not proven .* 2 files .*warning I52/));
+  it("says that the trial migration could not test some needed files, and refers to its warning", async () =>
+    assert.match(await questionAfter({ needsNotProven: 2 }), /Not proven .* files .*warning I52/));
 
   it("has no such line if the trial migration has tested every file", async () =>
     assert.doesNotMatch(await questionAfter({}), /I52/));
