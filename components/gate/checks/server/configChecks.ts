@@ -1,5 +1,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { lastDone } from "../../../cluster/journal";
+import { docsPath } from "../../../config/commands";
 import { reaches, type MigrationConfig } from "../../../config/configSchema";
 import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths";
 import { recordedNodeCount } from "../../../run/growth";
@@ -9,13 +10,24 @@ import type { ClusterState } from "../../read/clusterState";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../../derived/progress";
-import { applyValues, restartServer } from "../shared/remedyParts";
+import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts";
 import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Checks the server's config for additional config files, and for settings and files that only work on the
  * first server.
  */
+const PROVIDE_FILES = `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). If a path changes, also change it in the server config.`;
+
+/** The only server needs no restart, because it has the files. */
+const REMEDY_ON_RAFT = [
+  "No trial migration has tested a new server, because the cutover ran with a single one. If an init container already provides these files, waive this check.",
+  PROVIDE_FILES,
+  keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
+  `Your values from before the cutover would take OpenBao down, so apply the change as ${docsPath("troubleshooting.md#changing-helm-values")} describes. The running server needs no restart.`,
+  ...stayWithOneNode(),
+];
+
 export const configChecks: readonly Check[] = [
   // See openbao command/server/config.go, Merge; hashicorp/vault-helm#175.
   {
@@ -126,6 +138,7 @@ export const configChecks: readonly Check[] = [
         // needed a waiver here.
         if (certain.length === 0)
           return notApplicable(`a new server or its init containers may create ${describePaths(missing)}`);
+        if (isPastStage(state, "cutover")) return fail(describePaths(certain), expected, REMEDY_ON_RAFT);
         const logs = certain.filter(({ setting }) => setting === "file_path");
         return fail(
           describePaths(certain),
@@ -141,7 +154,7 @@ export const configChecks: readonly Check[] = [
       });
     },
     remedy: (config, _now, state) => [
-      `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). Then write the new path into the server config.`,
+      PROVIDE_FILES,
       keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
       applyValues(config),
       ...restartServer(config, state),

@@ -156,6 +156,16 @@ describe("files that only the first server has (I52)", () => {
       assert.equal(rows.find(({ check }) => check.id === "files-on-volume")?.outcome, outcome);
     });
 
+  it("get a remedy without a restart after the cutover, which explains how to change the values on Raft", async () => {
+    const fixture = onData(PLUGINS, {}, afterCutover());
+    const trial = ["trial-cutover", "done", { isForOneServer: true }] as const;
+    fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], trial));
+    const { rows } = await reportOn(fixture, { stage: "replicas" });
+    const remedy = JSON.stringify(rows.find(({ check }) => check.id === "files-on-volume")?.remedy);
+    assert.match(remedy, /changing-helm-values/);
+    assert.doesNotMatch(remedy, /delete|Let Flux apply/);
+  });
+
   it("are found by a variable, such as the credentials of a seal", async () => {
     const fixture = withServer(
       standaloneFixture(),
