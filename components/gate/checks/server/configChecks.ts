@@ -172,9 +172,8 @@ function addsUntestedFollowers(state: ClusterState, config: MigrationConfig): bo
 }
 
 /**
- * Returns the logs of the audit devices that were enabled through the API, and whose folder a new server lacks. Without
- * the init containers' commands, only a volume that none of them prepares is certain to lack it. After the
- * cutover, no trial follows that could test the others.
+ * Returns the logs of the audit devices that were enabled through the API, and whose folder a new server lacks. An init
+ * container may create a folder that its command does not name. The trial migration tests that, but none follows the cutover.
  */
 function missingApiLogs(
   state: ClusterState,

@@ -166,6 +166,22 @@ describe("files that only the first server has (I52)", () => {
     assert.doesNotMatch(remedy, /delete|Let Flux apply/);
   });
 
+  for (const [script, outcome] of Object.entries({ "mkdir -p /openbao/data/trail": "PASS", true: "FAIL" }))
+    it(`give the outcome ${outcome} after the cutover, if an audit device from the API has an init container that runs "${script}"`, async () => {
+      const volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
+      const initContainers = [
+        { name: "prepare", command: ["sh", "-c", `login hunter2; ${script}`], volumeMounts },
+      ];
+      const fixture = onData("", { initContainers }, afterCutover());
+      const options = { file_path: "/openbao/data/trail/a.log" };
+      fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
+      const trial = ["trial-cutover", "done", { isForOneServer: true }] as const;
+      fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], trial));
+      const { report, state } = await fixture.gate(configOf({ stage: "replicas" }));
+      assert.equal(report.rows.find(({ check }) => check.id === "files-on-volume")?.outcome, outcome);
+      assert.doesNotMatch(JSON.stringify(state.fileLayout), /hunter2/);
+    });
+
   it("are found by a variable, such as the credentials of a seal", async () => {
     const fixture = withServer(
       standaloneFixture(),
