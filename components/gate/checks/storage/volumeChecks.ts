@@ -312,7 +312,7 @@ export const volumeChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I6", "F55"],
-      loss: "Kubernetes rejects the Helm upgrade during the cutover, while the server is stopped",
+      loss: "Kubernetes rejects the Helm upgrade to Raft, so that the cutover fails",
     },
     severity: "block",
     waivable: true,

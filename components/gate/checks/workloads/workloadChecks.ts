@@ -101,7 +101,7 @@ export const workloadChecks: readonly Check[] = [
     stage: "backup",
     hazard: {
       ids: ["F59"],
-      loss: "Kubernetes may reject the Job that copies the data, after the server has been stopped",
+      loss: "Kubernetes may reject a Job or a pod that the migration needs, so that a stage fails halfway",
     },
     severity: "block",
     waivable: true,
