@@ -83,7 +83,7 @@ export const admissionChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["F59"],
-      loss: "Kubernetes may reject the Job that copies the data, after the server has been stopped",
+      loss: "Kubernetes may reject the Job that copies the data, so that the cutover fails halfway",
     },
     severity: "block",
     waivable: true,
