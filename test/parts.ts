@@ -49,7 +49,7 @@ export function staticChecks(files: "all" | "changed"): Part[] {
   }));
 }
 
-/** These need no cluster, and use the time in which a migration waits. */
+/** These parts need no cluster, so they run while the migrations on the cluster are waiting. */
 export const WITHOUT_CLUSTER: readonly Part[] = [
   { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
   {

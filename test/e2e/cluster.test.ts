@@ -2,19 +2,19 @@ import assert from "node:assert/strict";
 import { status, up, type ClusterStatus } from "../../rehearsal/cluster/cluster";
 import { waitFor } from "../../rehearsal/cluster/waitFor";
 
-/** One program of the control plane, one of a node, and what it starts pods with. */
+/** The test kills a control plane component, a container runtime and a kubelet. */
 const KILLED: readonly string[] = ["kube-scheduler", "node-2-containerd", "node-3-kubelet"];
 
-/** `npm test` has brought the cluster up before. */
+/** `npm test` starts the cluster before it runs these tests. */
 describe("npm run cluster -- up", () => {
-  it("leaves a cluster alone that is up: each process stays the same", async () => {
+  it("restarts no process if the cluster is already up", async () => {
     const before = await status();
     assert.equal(before.state, "up");
     await up(() => undefined);
     assert.deepEqual(pids(await status()), pids(before));
   });
 
-  it("repairs one of which programs have died, and starts no other anew", async () => {
+  it("restarts the processes that have died, and no others", async () => {
     const before = pids(await status());
     for (const name of KILLED)
       process.kill(before.get(name) ?? assert.fail(`${name} is not known`), "SIGKILL");

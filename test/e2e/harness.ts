@@ -32,7 +32,7 @@ function rehearsalTests(rehearsed: Rehearsed): void {
       assert.equal(found?.holds, true, found?.seen ?? "the report does not make this claim");
     });
 
-  it("left no key, token or value in state, logs at the highest verbosity, any process's arguments or environment, temp files, Git, Job logs, objects or the audit log", () =>
+  it("leaks no key, token or value into Pulumi's state, verbose logs, a process's arguments or environment, temporary files, Git, Job logs, Kubernetes objects or the audit log", () =>
     assert.deepEqual(run.leaks, [], run.leaks.join("; ")));
 
   for (const [from, tests] of rehearsed.afterwards ?? []) if (runsIn(from)) tests(() => run);

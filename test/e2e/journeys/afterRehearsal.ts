@@ -1,4 +1,4 @@
-// Tests that continue on the cluster which a rehearsal has landed.
+// These tests continue on the cluster after a rehearsal has passed stage land.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { MIGRATION_STAGES } from "../../../components/config/configSchema";
@@ -22,11 +22,11 @@ import { toolPath } from "../../../rehearsal/tools/tools";
 import { reportOf, type RehearsedRun } from "../../support/rehearsedRun";
 import { missingContent, restartDeeds, restartServers } from "../../support/restartServers";
 
-/** Config of a stack that is let through by the rehearsal's. */
+/** With this config, a stack uses the evidence of the rehearsal's stack dev. */
 const DEV = { rehearsal: { stack: "organization/openbao-migration/dev" } };
 
 export function reportTests(run: () => RehearsedRun): void {
-  it("ends with the items that were compared, and then with the storage entries that were copied", () => {
+  it("ends its report with the number of compared items and the number of copied storage entries", () => {
     const report = reportOf(run());
     assert.match(report.comparison?.at(-1) ?? "", /^Compared [\d,]+ items: [1-9][\d,]* deleted, /);
     assert.equal(
@@ -35,25 +35,25 @@ export function reportTests(run: () => RehearsedRun): void {
     );
   });
 
-  it("took the dev stack through every stage in order, each by npm run stage", () => {
+  it("reports every stage of the migration, in order", () => {
     assert.deepEqual(
       reportOf(run()).stages.map((stage) => stage.name),
       [...MIGRATION_STAGES],
     );
   });
 
-  it("initialised no second cluster: unseal-0 and each follower acted on one cluster id (hazards I2, F51)", () => {
+  it("leaves all three servers with the source server's cluster id (hazards I2, F51)", () => {
     const { before, after } = reportOf(run()).clusterId;
     assert.deepEqual(after.split(", "), [before, before, before]);
   });
 
-  it("had a client that provoked the loss of each of its transit keys", () => {
+  it("loses no ciphertext, although a malformed request preceded each of the client's ciphertexts", () => {
     const { seen = "" } = reportOf(run()).claims.find(({ claim }) => claim.includes("ciphertext")) ?? {};
     assert.match(seen, /^([1-9]\d*) ciphertexts, 0 lost, .*; \1 followed a malformed request/);
   });
 
   // OpenBao 2.4 serves no reads on a standby, so the client cannot show what an upgrade would bring.
-  it("left servers with a config that disables reads on standbys, and the cache", () => {
+  it("leaves each server with a config that disables standby reads and the cache", () => {
     for (const pod of PODS) {
       const [program, ...args] = shellInPod(kubeClient(loadKubeConfig()), PLATFORM_NAMES, pod);
       const config = execFileSync(program, [...args, "-c", "cat /tmp/storageconfig.hcl"], {
@@ -66,7 +66,7 @@ export function reportTests(run: () => RehearsedRun): void {
 }
 
 export function restartTests(run: () => RehearsedRun): void {
-  it("has all of the source's content once each server was restarted twice, the leader too", async () => {
+  it("keeps all of the source's content after each server, including the leader, has restarted twice", async () => {
     const kube = kubeClient(loadKubeConfig());
     const leader = await restartServers(restartDeeds(kube), 2, console.log);
     assert.deepEqual(await missingContent(kube, leader, run().options), []);
@@ -86,7 +86,7 @@ function productionStack(rehearsed: () => RehearsedRun): void {
     kubeClient(loadKubeConfig()).mergePatch(`/api/v1/namespaces/${SOURCE_NAMESPACE}`, {
       metadata: { labels: { [REHEARSAL_LABEL]: null } },
     });
-  /** The preview, with its wrapped findings joined again. */
+  /** Runs the preview, and joins the lines of its wrapped findings. */
   const run = async (more: Readonly<Record<string, unknown>>) => {
     await prod.select("network", { ...DEV, ...more });
     const { code, output } = await prod.preview();
@@ -114,26 +114,26 @@ function productionStack(rehearsed: () => RehearsedRun): void {
   });
   after(() => controller?.stop());
 
-  it("is refused in a namespace that is labelled as a rehearsal, until the label is removed", async () => {
+  it("is refused in a namespace that is labelled as a rehearsal", async () => {
     const { code, output } = await run({});
     await removeLabel();
     assert.notEqual(code, 0);
     assert.match(output, /stack-target: namespace "openbao" is labelled as a rehearsal/);
   });
 
-  it("is refused without a rehearsal's evidence, and told what to do", async () => {
+  it("is refused without a rehearsal's evidence, and the refusal names the missing file", async () => {
     const { code, output } = await run({ rehearsal: {} });
     assert.notEqual(code, 0);
     assert.match(output, /rehearsal-evidence: there is no rehearsal\.\w+\.evidence\.json/);
   });
 
-  it("is refused with another plan than the rehearsed one, and told the difference", async () => {
+  it("is refused if its plan differs from the rehearsed one, and the refusal names the difference", async () => {
     const { code, output } = await run({ replicas: 5 });
     assert.notEqual(code, 0);
     assert.match(output, /replicas: rehearsed 3, here 5/);
   });
 
-  it("goes through stage network by the dev stack's evidence, with no waiver, as docs/pulumi.md tells it", async () => {
+  it("passes stage network with the evidence of stack dev and no waiver, as docs/pulumi.md describes", async () => {
     await prod.select("network", DEV);
     const [preview, up] = await prod.stage();
     assert.match(preview.output, /PASS +rehearsal-evidence +every +run [-0-9a-f]+ of stack \S+\/dev: /);
@@ -141,7 +141,7 @@ function productionStack(rehearsed: () => RehearsedRun): void {
     assert.equal(changedNothing(await prod.up()), true);
   });
 
-  it("shows no key, token or value at the highest verbosity, in stage backup, which holds them in memory", async () => {
+  it("leaks no key, token or value in stage backup, even at the highest verbosity", async () => {
     await prod.select("backup", DEV);
     const { code, output } = await prod.up();
     assert.equal(code, 0, output.slice(-3000));

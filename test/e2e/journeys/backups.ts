@@ -6,14 +6,14 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { commandsOf } from "../../support/newUser/documentedCommands";
 
-/** The namespace and name of each secret. One name is longer than the header of a tar archive takes. */
+/** The namespace and name of each secret. One name is too long for the header of a tar archive. */
 const SECRETS = [
   ["", "db"],
   ["", `grüße/${"x".repeat(150)}`],
   ["team", "db"],
 ] as const;
 
-/** Shell commands that give the source server what is hard to back up. */
+/** These shell commands give the source server content that is hard to back up. */
 export const WRITE_BACKUP_CONTENT = [
   "bao namespace create team",
   "bao auth enable -path=people ldap",
@@ -66,7 +66,7 @@ export function backupTests(landed: () => Landed): void {
       );
   }
 
-  it("has left two backups of mode 0600, and no draft beside them (hazards F28, F38)", () => {
+  it("leaves two backups with mode 0600, and no temporary file beside them (hazards F28, F38)", () => {
     assert.deepEqual(
       backups().map((name) => [name, statSync(join(landed().project, name)).mode & 0o777]),
       [
@@ -76,20 +76,20 @@ export function backupTests(landed: () => Landed): void {
     );
   });
 
-  it("has ended stage land without a Job, with the volumes' reclaim policy and the page about 2.7", () => {
+  it("leaves no Job after stage land, and tells the user about the reclaim policy and the upgrade to 2.7", () => {
     assert.equal(kubectl("get", "jobs", "-o", "name"), "");
     assert.match(landed().shown, /reclaim\s+policy\s+Delete[^]*patch pv /);
     assert.match(landed().shown, /2\.7,\s+read\s+\S*#upgrade-openbao/);
   });
 
-  it("takes a newer snapshot by the command, and keeps the earlier one", () => {
+  it("takes a newer snapshot with the snapshot command, and keeps the earlier one", () => {
     landed().asRoot("bao write kv/late is=on-raft");
     const shown = run("npx", "openbao-raft-migration", "snapshot", "prod", "openbao-backup.snap");
     assert.match(shown, /"openbao-backup\.snap" is verified/);
     assert.equal(backups().filter((name) => name.includes(".snap.before-")).length, 1);
   });
 
-  it("gives a server back from the backup file, on a new volume, as docs/backups.md says", async () => {
+  it("restores a server from the backup file onto a new volume, as docs/backups.md describes", async () => {
     const commands = commandsOf("backups.md", "Restore a server from the backup file");
     loseVolumes();
     await landed().install();
@@ -100,7 +100,7 @@ export function backupTests(landed: () => Landed): void {
     assert.throws(() => run("sh", "-c", commands), /exit code 1/);
   });
 
-  it("gives a server back from the snapshot, on a new volume, as docs/day-after.md says", async () => {
+  it("restores a server from the snapshot onto a new volume, as docs/day-after.md describes", async () => {
     loseVolumes();
     await landed().install(...ON_RAFT);
     run("sh", "-c", commandsOf("day-after.md", "Onto empty volumes"));

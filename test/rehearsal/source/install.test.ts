@@ -32,7 +32,7 @@ function addClusterObjects(
     });
 }
 
-describe("what a rehearsal deletes", () => {
+describe("the removal of an earlier rehearsal's installation", () => {
   for (const name of SOURCE_NAMESPACES)
     it(`changes nothing if the namespace ${name} has only the label that users set`, async () => {
       const kube = new FakeKube()
@@ -47,7 +47,7 @@ describe("what a rehearsal deletes", () => {
       assert.deepEqual(kube.writes, []);
     });
 
-  it("leaves what an earlier namespace of the same name has left, and an Application with the users' label", async () => {
+  it("keeps the volume and binding of an earlier namespace of the same name, and an Application with the users' label", async () => {
     const kube = new FakeKube().put(`${APPLICATIONS}/openbao`, { metadata: { labels: USERS_LABEL } });
     addClusterObjects(kube, "earlier", BEFORE);
     await removeSource({ kube });

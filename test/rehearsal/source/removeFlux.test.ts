@@ -14,20 +14,20 @@ function fixture(labels: Record<string, string>): FakeKube {
   return kube;
 }
 
-describe("removing what a rehearsal under Flux left", () => {
-  it("touches nothing of a Flux that is not the rehearsal's", async () => {
+describe("the removal of a rehearsal's Flux objects", () => {
+  it("changes nothing if the rehearsal did not create the namespace flux-system", async () => {
     const kube = fixture({ "openbao-raft-migration/rehearsal": "true" });
     await removeFlux(kube);
     assert.deepEqual(kube.writes, []);
   });
 
-  it("does nothing where there is no Flux", async () => {
+  it("changes nothing if the cluster has no Flux", async () => {
     const kube = new FakeKube();
     await removeFlux(kube);
     assert.deepEqual(kube.writes, []);
   });
 
-  it("takes the Kustomizations and the source away with the rehearsal's own namespace", async () => {
+  it("deletes the Kustomizations, the source and the namespace flux-system if the rehearsal created that namespace", async () => {
     const kube = fixture(OWN_LABELS);
     await removeFlux(kube);
     for (const path of [NAMESPACE, `${KUSTOMIZATIONS}/apps`, `${SOURCE}/flux-system`])

@@ -11,7 +11,7 @@ import { keepEnvironment } from "../../support/keptEnvironment";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
-describe("the OpenBao and the chart that a rehearsal is given", () => {
+describe("the selection of a rehearsal's OpenBao and chart", () => {
   keepEnvironment("PATH");
   let dir: string;
 
@@ -29,24 +29,27 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
 
   const onX64 = needs("Linux", ["an x86-64 processor", process.arch === "x64"]);
 
-  onX64.it("ask a binary for its version", () => {
+  onX64.it("finds a binary by its path or on PATH, and takes the version that the binary reports", () => {
     const binary = bao("2.6.2");
     assert.deepEqual(find(binary), { version: "2.6.2", binary });
     assert.deepEqual(find("v2.6.2"), { version: "2.6.2", binary });
   });
 
-  onX64.it("refuse a version that is not there, with what is, and what to do", () => {
-    const binary = bao("2.5.0-beta20251125");
-    assert.throws(() => find("2.5.0"), {
-      message: new RegExp(
-        `^--openbao 2\\.5\\.0: found on PATH ${binary}, which is 2\\.5\\.0-beta20251125; expected a static "bao" 2\\.5\\.0\\. Get .*--context NAME`,
-      ),
-    });
-    rmSync(binary);
-    assert.throws(() => find("2.5.0"), /found on PATH no "bao"/);
-  });
+  onX64.it(
+    "refuses a version that is not on PATH, and names the version that it found and the remedy",
+    () => {
+      const binary = bao("2.5.0-beta20251125");
+      assert.throws(() => find("2.5.0"), {
+        message: new RegExp(
+          `^--openbao 2\\.5\\.0: found on PATH ${binary}, which is 2\\.5\\.0-beta20251125; expected a static "bao" 2\\.5\\.0\\. Get .*--context NAME`,
+        ),
+      });
+      rmSync(binary);
+      assert.throws(() => find("2.5.0"), /found on PATH no "bao"/);
+    },
+  );
 
-  it("refuse a file that would not run alone in an image", () => {
+  it("refuses a file that is not a static binary, and an incomplete version number", () => {
     const script = join(dir, "script");
     writeFileSync(script, "#!/bin/sh\necho OpenBao v2.6.2\n", { mode: 0o755 });
     assert.throws(
@@ -59,16 +62,16 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     );
   });
 
-  it("take any whole version where the nodes pull the official image, and no path", () => {
+  it("accepts a full version number, but no path, if the nodes pull the official image", () => {
     assert.deepEqual(find("2.6.2", true), { version: "2.6.2" });
     assert.throws(() => find("/usr/bin/bao", true), /your own cluster pulls the official image/);
   });
 
-  it("need no binary for the version that the tools bring", () => {
+  it("needs no binary for the version that npm run tools provides", () => {
     assert.deepEqual(find("2.4.0"), { version: "2.4.0" });
   });
 
-  it("take the official chart from a folder or an archive, by its own version", () => {
+  it("takes the official chart from a folder or an archive, and reads its version from Chart.yaml", () => {
     assert.deepEqual(chartFor(undefined, dir).standIn, true);
     const chart = join(dir, "checkout", "openbao");
     cpSync(chartFor(undefined, dir).charts, join(dir, "checkout"), { recursive: true });
@@ -81,14 +84,14 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     }
   });
 
-  it("refuse an OpenBao without file storage for a source on it", () => {
+  it("refuses OpenBao 2.7 if the source is on file storage, and accepts it for Raft", () => {
     const parts = (storage: "file" | "raft") => () =>
       sourceParts({ openbao: "2.7.0", context: "own", storage, history: "new" }, dir).openbao.version;
     assert.throws(parts("file"), /OpenBao 2\.7\.0 has no file storage any more; expected 2\.4 to 2\.6/);
     assert.equal(parts("raft")(), "2.7.0");
   });
 
-  it("have the UBI image on the throw-away cluster, where the values name it", () => {
+  it("requests the UBI image only if the Helm values name it", () => {
     const file = join(dir, "values.yaml");
     const asked = (repository: string) => {
       writeFileSync(file, `server: { image: { repository: ${repository} } }`);
@@ -97,7 +100,7 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     assert.deepEqual(["openbao/openbao-ubi", "openbao/openbao"].map(asked), [true, false]);
   });
 
-  it("have an older OpenBao make the store, where its history asks for one", () => {
+  it("lets an older OpenBao create the store with --history upgraded, and refuses the same version", () => {
     const parts = (openbao: string, madeBy?: string) =>
       sourceParts(
         { openbao, ...(madeBy && { madeBy }), context: "own", storage: "file", history: "upgraded" },
@@ -110,7 +113,7 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     );
   });
 
-  it("stand in the platform's files, and nothing else changes there", () => {
+  it("writes the selected versions into the platform's files, and changes no other Helm value", () => {
     const text = helmValuesText();
     assert.equal(helmValuesText({ openbao: "2.6.2", chart: "0.30.1" }), text.replace('"2.4.0"', '"2.6.2"'));
     const release = platformObjects(PLATFORM_TREE, { chart: "0.30.1" }).at(-1) as unknown as {
@@ -119,7 +122,7 @@ describe("the OpenBao and the chart that a rehearsal is given", () => {
     assert.equal(release.spec.chart.spec.version, "0.30.1");
   });
 
-  it("refuse what is no chart of this name", () => {
+  it("refuses a path that does not contain the chart openbao", () => {
     const folder = join(dir, "folder");
     mkdirSync(folder);
     writeFileSync(join(dir, "file"), "text");

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 
-/** Writes a static x86-64 Linux program that prints `text` and ends. */
+/** Writes a static x86-64 Linux program that prints `text` and exits. */
 export function writeStaticProgram(path: string, text: string): void {
   const [codeAt, textAt] = [120, 160];
   const size = textAt + Buffer.byteLength(text);
   const program = Buffer.alloc(size);
-  // The ELF header, with one program header behind it.
+  // This is the ELF header, which is followed by one program header.
   program.write("7f454c46020101", "hex");
   program.writeUInt16LE(2, 16);
   program.writeUInt16LE(62, 18);
@@ -13,7 +13,7 @@ export function writeStaticProgram(path: string, text: string): void {
   program.writeBigUInt64LE(BigInt(0x400000 + codeAt), 24);
   program.writeBigUInt64LE(64n, 32);
   for (const [at, value] of [64, 56, 1].entries()) program.writeUInt16LE(value, 52 + 2 * at);
-  // One segment: the whole file, readable and executable.
+  // The only segment contains the whole file, and is readable and executable.
   program.writeUInt32LE(1, 64);
   program.writeUInt32LE(5, 68);
   for (const at of [80, 88]) program.writeBigUInt64LE(0x400000n, at);
