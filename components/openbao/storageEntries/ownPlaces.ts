@@ -8,7 +8,7 @@ export const OWN_NAMES = {
   CORE_FOLDERS:
     "auth|cluster|hsm|leader|local-auth|local-mounts|login|mounts|namespaces|plugin-catalog|raft|sscGenCounter|status|upgrade|versions|wrapping",
   CORE_ENTRIES:
-    "audit|auth|canary-keyring|group-policy-application-mode|index-header-hmac-key|initialize-lock|keyring|local-audit|local-auth|local-mounts|lock|master|migration|mounts|poison-pill|recovery-config|recovery-key|recovery-keys-backup|recovery-seal-config|root-key|seal-config|shamir-kek|unseal-keys-backup",
+    "audit|auth|canary[-]keyring|group-policy-application-mode|index-header-hmac-key|initialize-lock|keyring|local-audit|local-auth|local-mounts|lock|master|migration|mounts|poison-pill|recovery-config|recovery-key|recovery-keys-backup|recovery-seal-config|root-key|seal-config|shamir-kek|unseal-keys-backup",
   SYS_FOLDERS:
     "audited-headers-config|config|counters|expire|login-mfa|mfa|password_policy|policy|quotas|token",
   SYS_ENTRIES: "uiconfig|uiconfig_plaintext",

@@ -41,6 +41,11 @@ describe("the rehearsal's scan for leaked secrets", () => {
     assert.deepEqual(filesWith(encodingsOf(CANARY), [dir]), []);
   });
 
+  // The scripts of the Jobs appear in the API server's audit log, so a marker in them would fail every rehearsal.
+  it("does not find the marker in the program's own source files", () => {
+    assert.deepEqual(filesWith(encodingsOf(CANARY), [join(__dirname, "../../../../components")]), []);
+  });
+
   it("finds a secret in a gzip file", () => {
     writeFileSync(join(dir, "file.gz"), gzipSync(`a ${SECRET} b`));
     assert.deepEqual(filesWith(encodingsOf(SECRET), [dir]), [join(dir, "file.gz")]);
