@@ -13,21 +13,23 @@ import { cutoverIsUnderWay, endsOutage, isDataMigrated, isPastStage } from "../.
 import { applyValues, restartServer, stayWithOneNode } from "../shared/remedyParts";
 import { keepRest, VALUES } from "../../../chart/values";
 
-/**
- * Checks the server's config for additional config files, and for settings and files that only work on the
- * first server.
- */
-const PROVIDE_FILES = `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). If a path changes, also change it in the server config.`;
+const PROVIDE_FILES = [
+  `Put certificates, keys and credentials into a Secret in ${VALUES.extraVolumes}, and plugins into the server's image. For a folder, add an init container that mounts the volume and creates it (${VALUES.extraInitContainers}). If a path changes, also change it in the server config.`,
+  keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
+];
 
 /** The only server needs no restart, because it has the files. */
 const REMEDY_ON_RAFT = [
   "No trial migration has tested a new server, because the cutover ran with a single one. If an init container already provides these files, waive this check.",
-  PROVIDE_FILES,
-  keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
+  ...PROVIDE_FILES,
   `Your values from before the cutover would take OpenBao down, so apply the change as ${docsPath("troubleshooting.md#changing-helm-values")} describes. The running server needs no restart.`,
   ...stayWithOneNode(),
 ];
 
+/**
+ * Checks the server's config for additional config files, and for settings and files that only work on the
+ * first server.
+ */
 export const configChecks: readonly Check[] = [
   // See openbao command/server/config.go, Merge; hashicorp/vault-helm#175.
   {
@@ -153,12 +155,7 @@ export const configChecks: readonly Check[] = [
         );
       });
     },
-    remedy: (config, _now, state) => [
-      PROVIDE_FILES,
-      keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
-      applyValues(config),
-      ...restartServer(config, state),
-    ],
+    remedy: (config, _now, state) => [...PROVIDE_FILES, applyValues(config), ...restartServer(config, state)],
   },
 ];
 
