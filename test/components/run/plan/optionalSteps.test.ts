@@ -70,7 +70,7 @@ describe("optional steps, which only some configs need", () => {
     assert.deepEqual(stepInput("external-secrets", config).externalSecrets, config.externalSecrets);
   });
 
-  it("receive inventory.accepted, like all other steps, only if they compare inventories or check the issuer", () => {
+  it("receive inventory.accepted, like all other steps, only if they compare inventories, mounts or the issuer", () => {
     const config = configOf({ inventory: { accepted: ["0123abcd"], namesFile: "names" } });
     const told = planSteps(3).filter(({ id }) => stepInput(id, config).accepted !== undefined);
     assert.deepEqual(
@@ -82,6 +82,7 @@ describe("optional steps, which only some configs need", () => {
         "restore-issuer",
         "compare-cutover",
         "compare-verify",
+        "failover-drill",
         "compare-restarted",
         "snapshot-drill",
         "compare-hardened",
