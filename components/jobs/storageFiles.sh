@@ -18,7 +18,8 @@ OWN_FOLDERS='audit auth autopilot core logical namespaces sys'
 UUID='[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}'
 # The folders and entries that OpenBao 2.4 to 2.6 writes, or still reads, directly in core/ and sys/. A name that is missing
 # here falls under rule 2. So does the top-level folder workflows/ of OpenBao 2.6, in which users choose every name.
-# One name has its hyphen in brackets, because the rehearsal's leak scan would take its start for a generated secret.
+# The lists are regular expressions, in which [-] matches a hyphen. The rehearsal starts each test secret with the word canary
+# and a hyphen, and reports a leak wherever that text appears, which includes the Jobs that carry this script.
 CORE_FOLDERS='auth|cluster|hsm|leader|local-auth|local-mounts|login|mounts|namespaces|plugin-catalog|raft|sscGenCounter|status|upgrade|versions|wrapping'
 CORE_ENTRIES='audit|auth|canary[-]keyring|group-policy-application-mode|index-header-hmac-key|initialize-lock|keyring|local-audit|local-auth|local-mounts|lock|master|migration|mounts|poison-pill|recovery-config|recovery-key|recovery-keys-backup|recovery-seal-config|root-key|seal-config|shamir-kek|unseal-keys-backup'
 SYS_FOLDERS='audited-headers-config|config|counters|expire|login-mfa|mfa|password_policy|policy|quotas|token'
