@@ -14,12 +14,12 @@ import type { OpenBao } from "../../openbao/openBaoClient";
 import type { Mount } from "../../openbao/passiveEngines";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import type { StepContext } from "../../run/step";
+import { absentMaker, canWrite, postStartCommand } from "../../server/fileMakers";
 import { missingFileRemedy, MOST_SHOWN_FILES } from "../../server/missingFileRemedy";
 import { TestFailed, type RunningTestPod, type TestPodContent } from "../../server/testServer";
 import type { LeadTest } from "../../server/trialRun";
 import { clean } from "../../text/text";
 import { acceptIds } from "../comparisonVerdict";
-import { absentMaker, canWrite, postStartCommand } from "./fileMakers";
 import { pluginType, type Need, type ServerNeeds } from "./serverNeeds";
 
 const UNCHANGED = "The server keeps running, and nothing was migrated";

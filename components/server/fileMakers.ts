@@ -2,10 +2,10 @@
 // Only its command line is known, so the answer never proves that the file will exist.
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
-import { serverContainer } from "../../cluster/serverContainer";
-import { placeOf, type PathPlace } from "../../jobs/pathPlace";
-import { helperContainers } from "../../jobs/trialContainers";
-import type { MissingFile } from "../../server/missingFileRemedy";
+import { serverContainer } from "../cluster/serverContainer";
+import { placeOf, type PathPlace } from "../jobs/pathPlace";
+import { helperContainers } from "../jobs/trialContainers";
+import type { MissingFile } from "./missingFileRemedy";
 
 const CREATES_FILES = /\b(?:mkdir|cp|mv|ln|tar|install)\b/;
 const DOWNLOADS = /\b(?:wget|curl)\b/;
