@@ -1,4 +1,4 @@
-// Finds the hook or container that may create a file in a real server's pod, and that the trial migration does not run.
+// Finds the hook or container that may create a file in a real server's pod, where no trial migration has run it.
 // Only its command line is known, so the answer never proves that the file will exist.
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
@@ -7,46 +7,62 @@ import { placeOf, type PathPlace } from "../jobs/pathPlace";
 import { helperContainers } from "../jobs/trialContainers";
 import type { MissingFile } from "./missingFileRemedy";
 
-const CREATES_FILES = /\b(?:mkdir|cp|mv|ln|tar|install)\b/;
-const DOWNLOADS = /\b(?:wget|curl)\b/;
+const CREATES_FOLDERS = /\bmkdir\b/;
+const CREATES_FILES = /\b(?:touch|wget|curl)\b/;
+const CREATES_EITHER = /\b(?:cp|mv|ln|tar|install)\b/;
+const CREATES_NOTHING = /(?:^|\s)(?:\S*bin\/)?(?:chown|chgrp|chmod|rm|find|ls|tail|test)\s/;
 
-/** @param leftOut the sidecars and init containers that did not run in the trial */
+/** @param leftOut the sidecars and init containers that have not run in a trial */
 export function absentMaker(
   set: V1StatefulSet,
-  { kind, path }: MissingFile,
+  { kind, path, mustExist }: MissingFile,
   leftOut: readonly string[],
 ): string | undefined {
   const pod = set.spec?.template.spec;
   const folder = kind === "folder" ? path : posix.dirname(path);
-  const fileName = kind === "folder" || kind === "log" ? undefined : posix.basename(path);
-  // A hook often names an audit log's path in the request that enables the device, which creates no folder.
+  // OpenBao creates an ordinary audit log itself, and only needs its folder.
+  const needsFolder = kind === "folder" || (kind === "log" && mustExist !== true);
+  const fileName = needsFolder ? undefined : posix.basename(path);
+  // A hook or a sidecar often names an audit log only to enable the device or to ship the log, which creates no folder.
   const creates = (command: string): boolean =>
-    (CREATES_FILES.test(command) || (kind !== "log" && DOWNLOADS.test(command))) &&
-    namesTarget(command, folder, fileName);
-  const mayCreate = (words: readonly string[] = []): boolean =>
-    words
-      .join(" ")
-      .replaceAll("\\\n", " ")
-      .split(/[;&|\n]/)
-      .some(creates);
+    CREATES_EITHER.test(command) || (needsFolder ? CREATES_FOLDERS : CREATES_FILES).test(command);
+  // An init container exists to prepare the pod, so an unknown program counts there.
+  const prepares = (command: string): boolean =>
+    creates(command) || !(CREATES_NOTHING.test(command) || CREATES_FOLDERS.test(command));
+  const mayCreate = (words: readonly string[] = [], at = folder, counts = creates): boolean =>
+    commandsIn(words).some((command) => counts(command) && namesTarget(command, at, fileName));
+
   const server = serverContainer(pod?.containers);
   if (mayCreate(postStartCommand(set))) return "the postStart hook";
   if (server !== undefined && mayCreate(commandLine(server))) return "the command of the server's container";
 
   const place = placeOf(set, path);
   const inside = posix.relative(place.mount?.mountPath ?? "/", folder);
+  const { inits, sidecars } = helperContainers(pod);
   // A container may mount the volume at another path than the server does.
   const isMaker = (container: V1Container): boolean =>
     (container.volumeMounts ?? [])
       .filter(({ name }) => name === place.mount?.name)
       .some(({ mountPath }) =>
-        namesTarget(commandLine(container).join(" "), posix.join(mountPath, inside), fileName),
+        mayCreate(
+          commandLine(container),
+          posix.join(mountPath, inside),
+          inits.includes(container) ? prepares : creates,
+        ),
       );
-  const { inits, sidecars } = helperContainers(pod);
   const maker = [...inits, ...sidecars].find(
     (one) => leftOut.includes(one.name) && canWrite(one, place) && isMaker(one),
   );
   return maker && `the container ${maker.name}`;
+}
+
+/** Returns the paths on the container's volumes that its command line passes to mkdir. */
+export function foldersMadeBy(container: V1Container): string[] {
+  const mounts = container.volumeMounts ?? [];
+  return commandsIn(commandLine(container))
+    .filter((command) => CREATES_FOLDERS.test(command))
+    .flatMap(wordsOf)
+    .filter((word) => mounts.some(({ mountPath }) => word.startsWith(asFolder(mountPath))));
 }
 
 export function postStartCommand(set: V1StatefulSet): readonly string[] | undefined {
@@ -61,14 +77,29 @@ function commandLine({ command = [], args = [] }: V1Container): string[] {
   return [...command, ...args];
 }
 
+/** Splits a command line, which may contain a shell script, into its single commands. */
+function commandsIn(words: readonly string[]): string[] {
+  return words
+    .join(" ")
+    .replaceAll("\\\n", " ")
+    .split(/[;&|\n]/);
+}
+
+function wordsOf(command: string): string[] {
+  return command.split(/[\s"'=()<>]/);
+}
+
+function asFolder(path: string): string {
+  return path.replace(/\/*$/, "/");
+}
+
 /**
- * Returns true if the text has the path of this folder, or of something in it.
+ * Returns true if the command has the path of this folder, or of something in it.
  * @param fileName if given, the path of another file in the folder does not count
  */
-function namesTarget(text: string, folder: string, fileName: string | undefined): boolean {
-  const start = folder.replace(/\/*$/, "/");
-  return text
-    .split(/[\s"'=;&|()<>]/)
+function namesTarget(command: string, folder: string, fileName: string | undefined): boolean {
+  const start = asFolder(folder);
+  return wordsOf(command)
     .filter((word) => `${word}/`.startsWith(start))
     .map((word) => word.slice(start.length))
     .some((rest) => fileName === undefined || ["", fileName].includes(rest) || /[$*]/.test(rest));

@@ -216,6 +216,40 @@ describe("the trial migration and the audit devices (I52)", () => {
       const { run } = await installed({ api: auditing("/tmp/audit/a.log"), server, lacks: /./ });
       await refuses(run(), "I52", /cannot open \/tmp\/audit\/a\.log.*does not run the postStart hook/s);
     });
+
+  const withSidecar = (script: string) =>
+    installed({
+      api: auditing("/openbao/data/trail/a.log"),
+      lacks: /^log /,
+      pod: {
+        initContainers: [
+          { name: "ship", restartPolicy: "Always", command: ["sh", "-c", script], volumeMounts: [DATA] },
+        ],
+      },
+    });
+
+  for (const script of [
+    "tail -F /openbao/data/trail/a.log",
+    "fluent-bit -i tail -p path=/openbao/data/trail/*.log",
+    "bao audit enable file file_path=/openbao/data/trail/a.log",
+  ])
+    it(`refuses a missing folder if a sidecar only uses it with "${script}"`, async () => {
+      await refuses((await withSidecar(script)).run(), "I52", /cannot open \/openbao\/data\/trail\/a\.log/);
+    });
+
+  it("only warns of a missing folder that a sidecar creates", async () => {
+    const { run } = await withSidecar("mkdir -p /openbao/data/trail; tail -F /openbao/data/trail/a.log");
+    assert.equal((await run()).needsNotProven, 1);
+  });
+
+  it("refuses a missing log with mode 0000 although the server's command copies another file into its folder", async () => {
+    const { run } = await installed({
+      api: auditing("/tmp/a.log", { mode: "0000" }),
+      lacks: /^file /,
+      server: { args: ["cp /openbao/config/values.hcl /tmp/storageconfig.hcl; bao server"] },
+    });
+    await refuses(run(), "I52", /cannot open \/tmp\/a\.log/);
+  });
 });
 
 describe("the trial migration and the plugins (I52)", () => {
@@ -249,6 +283,11 @@ describe("the trial migration and the plugins (I52)", () => {
 
   it("refuses a missing plugin although the server's command copies another file into its folder", async () => {
     const server = { args: ["cp /openbao/config/values.hcl /plugins/storageconfig.hcl; bao server"] };
+    await refuses((await installed({ ...COPIED, server })).run(), "I52", /mount shelf\//);
+  });
+
+  it("refuses a missing plugin although the server's command creates its folder", async () => {
+    const server = { args: ["mkdir -p /plugins; bao server"] };
     await refuses((await installed({ ...COPIED, server })).run(), "I52", /mount shelf\//);
   });
 
@@ -402,6 +441,12 @@ describe("the trial migration and an init container that it does not run (I52)",
     const { run } = await withInit(["chown", "-R", "100", "/openbao/data"]);
     await refuses(run(NONE), "I52", /cannot open \/openbao\/data\/trail.*mkdir.*trial\.containers/s);
   });
+
+  for (const program of ["chown", "/bin/rm", "find"])
+    it(`refuses a missing folder if that container only passes it to ${program}`, async () => {
+      const { run } = await withInit([program, "/openbao/data/trail"]);
+      await refuses(run(NONE), "I52", /cannot open \/openbao\/data\/trail/);
+    });
 
   for (const program of ["mkdir", "prepare-logs"])
     it(`only warns of a missing folder if that container passes it to ${program}`, async () => {
