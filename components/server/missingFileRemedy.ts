@@ -44,6 +44,18 @@ export function missingFileRemedy(
   set: V1StatefulSet,
   missing: readonly MissingFile[],
 ): RemedyPart[] {
+  return [
+    ...valuesForFiles(release, set, missing),
+    `${deliveryInfo(release).applyValues} Do not restart the server: the migration does that when it is safe.`,
+  ];
+}
+
+/** Returns the Helm values that provide the files, and what has to be prepared for them. */
+export function valuesForFiles(
+  release: ReleaseName & { readonly release: string },
+  set: V1StatefulSet,
+  missing: readonly MissingFile[],
+): RemedyPart[] {
   const hasPlugin = missing.some(({ kind }) => kind === "plugin");
   const files = [...new Map(missing.map((file) => [file.path, file])).values()]
     // The init container that provides a plugin also creates its folder.
@@ -66,7 +78,6 @@ export function missingFileRemedy(
     ...(restartsAtOnce
       ? [`Also set ${VALUES.updateStrategyType} to OnDelete, so that the change does not restart the server.`]
       : []),
-    `${deliveryInfo(release).applyValues} Do not restart the server: the migration does that when it is safe.`,
   ];
 }
 

@@ -96,11 +96,11 @@ export function missingPaths(config: ServerConfig, volumes: readonly OwnVolume[]
   );
 }
 
-/** Returns those of the audit logs whose folder would be missing on a new server's volumes. */
+/** Returns those of the audit logs whose folder is missing on a new server's volumes before its init containers run. */
 export function missingLogs(paths: readonly string[], volumes: readonly OwnVolume[]): VolumePath[] {
   return missingOf(
     paths.filter((path) => path.startsWith("/")).map((path) => ["file_path", path]),
-    volumes,
+    volumes.map((one) => ({ ...one, prepared: "" })),
   );
 }
 

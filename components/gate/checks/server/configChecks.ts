@@ -2,10 +2,12 @@ import type { V1StatefulSet } from "@kubernetes/client-node";
 import { lastDone } from "../../../cluster/journal";
 import { docsPath } from "../../../config/commands";
 import { reaches, type MigrationConfig } from "../../../config/configSchema";
+import type { RemedyPart } from "../../../config/remedy";
 import { missingLogs, ownVolumes, type VolumePath } from "../../../openbao/config/volumePaths";
 import { recordedNodeCount } from "../../../run/growth";
 import { OWN_FILES_CHECK } from "../../../run/stepInput";
-import { missingFileRemedy } from "../../../server/missingFileRemedy";
+import { absentMaker } from "../../../server/fileMakers";
+import { missingFileRemedy, valuesForFiles } from "../../../server/missingFileRemedy";
 import type { ClusterState } from "../../read/clusterState";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { valueOr } from "../../read/observed";
@@ -18,13 +20,14 @@ const PROVIDE_FILES = [
   keepRest(VALUES.extraVolumes, VALUES.extraInitContainers),
 ];
 
-/** The only server needs no restart, because it has the files. */
-const REMEDY_ON_RAFT = [
-  "No trial migration has tested a new server, because the cutover ran with a single one. If an init container already provides these files, waive this check.",
-  ...PROVIDE_FILES,
-  `Your values from before the cutover would take OpenBao down, so apply the change as ${docsPath("troubleshooting.md#changing-helm-values")} describes. The running server needs no restart.`,
-  ...stayWithOneNode(),
-];
+function remedyOnRaft(change: readonly RemedyPart[]): RemedyPart[] {
+  return [
+    "No trial migration has tested a new server, because the cutover ran with a single one. If an init container already provides these files, waive this check.",
+    ...change,
+    `Your values from before the cutover would take OpenBao down, so apply the change as ${docsPath("troubleshooting.md#changing-helm-values")} describes. Skip the last step there, which replaces the pods: the running server has the files.`,
+    ...stayWithOneNode(),
+  ];
+}
 
 /**
  * Checks the server's config for additional config files, and for settings and files that only work on the
@@ -140,19 +143,14 @@ export const configChecks: readonly Check[] = [
         // needed a waiver here.
         if (certain.length === 0)
           return notApplicable(`a new server or its init containers may create ${describePaths(missing)}`);
-        if (isPastStage(state, "cutover")) return fail(describePaths(certain), expected, REMEDY_ON_RAFT);
-        const logs = certain.filter(({ setting }) => setting === "file_path");
-        return fail(
-          describePaths(certain),
-          expected,
-          logs.length === certain.length
-            ? missingFileRemedy(
-                migration,
-                layout,
-                logs.map(({ path }) => ({ kind: "log", path })),
-              )
-            : undefined,
-        );
+        const areLogs = certain.every(({ setting }) => setting === "file_path");
+        const logs = certain.map(({ path }) => ({ kind: "log" as const, path }));
+        if (isPastStage(state, "cutover")) {
+          const change = areLogs ? valuesForFiles(migration, layout, logs) : PROVIDE_FILES;
+          return fail(describePaths(certain), expected, remedyOnRaft(change));
+        }
+        const remedy = areLogs ? missingFileRemedy(migration, layout, logs) : undefined;
+        return fail(describePaths(certain), expected, remedy);
       });
     },
     remedy: (config, _now, state) => [...PROVIDE_FILES, applyValues(config), ...restartServer(config, state)],
@@ -180,8 +178,11 @@ function missingApiLogs(
   const { token } = state;
   const logs = token.known ? (valueOr(token.value.auditLogs, undefined) ?? []) : [];
   const paths = logs.map(({ path }) => path).filter((path) => !declared.some((one) => one.path === path));
-  return missingLogs(paths, ownVolumes(layout)).filter(
-    ({ mayBePrepared }) => !mayBePrepared || isPastStage(state, "cutover"),
+  const inits = layout.spec?.template.spec?.initContainers?.map(({ name }) => name) ?? [];
+  return missingLogs(paths, ownVolumes(layout)).filter(({ path, mayBePrepared }) =>
+    isPastStage(state, "cutover")
+      ? absentMaker(layout, { kind: "log", path }, inits) === undefined
+      : !mayBePrepared,
   );
 }
 

@@ -1,8 +1,10 @@
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
+import { foldersMadeBy } from "../../../server/fileMakers";
 
 /**
  * Returns the parts of the StatefulSet that say where the server's files are stored, and that a remedy needs to write an
- * init container. Variables and commands can contain a credential, so only the paths in an init container's command are kept.
+ * init container. Variables and commands can contain a credential, so an init container's command is reduced to the
+ * folders that it creates.
  */
 export function fileLayout({ spec }: V1StatefulSet): V1StatefulSet {
   const { containers = [], initContainers = [], volumes } = spec?.template.spec ?? {};
@@ -23,18 +25,13 @@ export function fileLayout({ spec }: V1StatefulSet): V1StatefulSet {
       template: {
         spec: {
           containers: containers.map(reduced),
-          initContainers: initContainers.map((one) => ({ ...reduced(one), args: pathsOnVolumes(one) })),
+          initContainers: initContainers.map((one) => ({
+            ...reduced(one),
+            args: ["mkdir", ...foldersMadeBy(one)],
+          })),
           volumes: volumes?.map(({ name, hostPath }) => ({ name, hostPath })),
         },
       },
     },
   };
-}
-
-/** Returns the words of the container's command line that are paths on its volumes. */
-function pathsOnVolumes({ command = [], args = [], volumeMounts = [] }: V1Container): string[] {
-  const folders = volumeMounts.map(({ mountPath }) => mountPath.replace(/\/*$/, "/"));
-  return [...command, ...args]
-    .flatMap((text) => text.split(/[^\w./-]+/))
-    .filter((word) => folders.some((folder) => word.startsWith(folder)));
 }

@@ -166,14 +166,22 @@ describe("files that only the first server has (I52)", () => {
     assert.doesNotMatch(remedy, /delete|Let Flux apply/);
   });
 
-  for (const [script, outcome] of Object.entries({ "mkdir -p /openbao/data/trail": "PASS", true: "FAIL" }))
-    it(`give the outcome ${outcome} after the cutover, if an audit device from the API has an init container that runs "${script}"`, async () => {
+  const INIT_SCRIPTS = [
+    ["trail", "mkdir -p /openbao/data/trail", "PASS"],
+    ["prüfung+1", "mkdir -p /openbao/data/prüfung+1/old", "PASS"],
+    ["trail", "true", "FAIL"],
+    ["trail", "find /openbao/data/trail -mtime +30 -delete", "FAIL"],
+    ["logs/audit", "mkdir -p /openbao/data/logs/server", "FAIL"],
+    ["log", "mkdir -p /openbao/data/catalog; rm -f /openbao/data/log/a.log", "FAIL"],
+  ];
+  for (const [folder, script, outcome] of INIT_SCRIPTS)
+    it(`give the outcome ${outcome} after the cutover, if an audit device from the API writes to ${folder}/ and an init container runs "${script}"`, async () => {
       const volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
       const initContainers = [
         { name: "prepare", command: ["sh", "-c", `login hunter2; ${script}`], volumeMounts },
       ];
       const fixture = onData("", { initContainers }, afterCutover());
-      const options = { file_path: "/openbao/data/trail/a.log" };
+      const options = { file_path: `/openbao/data/${folder}/a.log` };
       fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
       const trial = ["trial-cutover", "done", { isForOneServer: true }] as const;
       fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], trial));
@@ -181,6 +189,18 @@ describe("files that only the first server has (I52)", () => {
       assert.equal(report.rows.find(({ check }) => check.id === "files-on-volume")?.outcome, outcome);
       assert.doesNotMatch(JSON.stringify(state.fileLayout), /hunter2/);
     });
+
+  it("get the init container for an audit log's folder as a remedy after the cutover", async () => {
+    const fixture = onData("", {}, afterCutover());
+    const options = { file_path: "/openbao/data/trail/a.log" };
+    fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
+    const trial = ["trial-cutover", "done", { isForOneServer: true }] as const;
+    fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], trial));
+    const { rows } = await reportOn(fixture, { stage: "replicas" });
+    const remedy = JSON.stringify(rows.find(({ check }) => check.id === "files-on-volume")?.remedy);
+    assert.match(remedy, /extraInitContainers.*mkdir.*\/openbao\/data\/trail.*changing-helm-values/);
+    assert.doesNotMatch(remedy, /delete|Let Flux apply|certificates/);
+  });
 
   it("are found by a variable, such as the credentials of a seal", async () => {
     const fixture = withServer(
