@@ -132,7 +132,8 @@ function comparisonLines(entry: JournalEntry, basis: string): string[] {
   return [...(unread === undefined ? [] : [unread]), resultLine(entry, basis)];
 }
 
-function resultLine({ beat, observed }: JournalEntry, basis: string): string {
+function resultLine(entry: JournalEntry, basis: string): string {
+  const { beat, observed } = entry;
   const { unopened }: EveryStep = observed;
   if (unopened !== undefined)
     return `The trial has found ${formatEntries(unopened)} that would be lost on Raft.`;
@@ -140,5 +141,8 @@ function resultLine({ beat, observed }: JournalEntry, basis: string): string {
   const hasPassed = beat === "done" || beat === "found";
   if (sentence !== undefined) return hasPassed ? `${sentence}.` : `${sentence}. The comparison did not pass.`;
   if (hasPassed) return "The journal has no counts for the last comparison.";
-  return `The last comparison ${beat === "refused" ? "did not pass" : "has not finished"}, and the journal has no counts for it.`;
+  const outcome = beat === "refused" ? "did not pass" : "has not finished";
+  // A trial can be refused before it compares anything, for example because a new server would lack a file.
+  if (isEntryOf(TRIALS)(entry)) return `The last trial migration ${outcome}.`;
+  return `The last comparison ${outcome}, and the journal has no counts for it.`;
 }

@@ -40,7 +40,12 @@ describe("the closing summary of a migration", () => {
     );
     assert.match(lineOf(...CUTOVER, ["compare-verify", "refused"]), /^The last comparison did not pass/);
     assert.match(lineOf(...CUTOVER, ["compare-verify", "act"]), /^The last comparison has not finished/);
-    assert.match(lineOf(TRIAL, ["trial-cutover", "refused"]), /^The last comparison did not pass/);
+    assert.equal(lineOf(TRIAL, ["trial-cutover", "refused"]), "The last trial migration did not pass.");
+  });
+
+  it("does not speak of a comparison if the trial ended without one", () => {
+    assert.equal(lineOf(["trial", "refused"]), "The last trial migration did not pass.");
+    assert.equal(lineOf(["trial", "failed"]), "The last trial migration has not finished.");
   });
 
   it("says that the counts are missing if the journal has none for the last comparison", () =>
