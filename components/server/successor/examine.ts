@@ -69,7 +69,7 @@ export function untriedContainers({ pod }: Successor): string[] {
   const names = [...inits, ...sidecars].map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `that your init containers and sidecars (${names.join(", ")}) work, because the test does not run them`,
+    `that your init containers and sidecars (${names.join(", ")}) work in the next pod, because the test of that pod does not run them`,
   ];
 }
 
