@@ -4,6 +4,7 @@
 // empty store. Kubernetes would not do this by itself: updateStrategy OnDelete does not replace an old pod,
 // and a changed ConfigMap does not restart it (I4, I40).
 import { hasCopyContainer, revisionOf, withoutCopyContainer } from "../../cluster/copyContainer";
+import { isEntryOf } from "../../cluster/journal";
 import { repeatMigrateJob } from "./repeatMigrateJob";
 import { Refused, type Step, type StepContext, type Facts, type Observation } from "../../run/step";
 import { waitForSealStatus, waitForPod } from "../../server/serverWaits";
@@ -30,8 +31,10 @@ export const roll: Step<"roll", typeof READS> = {
   async observe(ctx): Promise<Observation<"roll">> {
     const current = await readServerState(ctx);
     // Once the pod has been replaced, a later change of the pod template, for example to fix a failed follower, must
-    // not restart the only server.
-    const hasRolled = hasCopyContainer(current.pod0) || (await ctx.journal.done("roll")) !== undefined;
+    // not restart the only server. The journal says "found" if the process of step stop has replaced the pod.
+    const hasRolled =
+      hasCopyContainer(current.pod0) ||
+      (await ctx.journal.entries()).some(isEntryOf("roll", "done", "found"));
     if (current.isMigrated && (hasRolled || !isPodOutdated(current)))
       return { state: "done", observed: { revision: revisionOf(current.pod0) } };
     // Followers exist only after this step is done. Stopping them in order to start openbao-0 would lose the
