@@ -8,9 +8,12 @@ import { helperContainers } from "../jobs/trialContainers";
 import type { MissingFile } from "./missingFileRemedy";
 
 const CREATES_FOLDERS = /\bmkdir\b/;
-const CREATES_FILES = /\b(?:touch|wget|curl)\b/;
+const CREATES_LOGS = /\btouch\b/;
+const DOWNLOADS = /\b(?:wget|curl)\b/;
 const CREATES_EITHER = /\b(?:cp|mv|ln|tar|install)\b/;
-const CREATES_NOTHING = /(?:^|\s)(?:\S*bin\/)?(?:chown|chgrp|chmod|rm|find|ls|tail|test)\s/;
+const CREATES_NOTHING = /(?:^|\s)(?:\S*bin\/)?(?:chown|chgrp|chmod|rm|find|ls|tail|test|set)\s/;
+/** After one of these commands has succeeded, the folder that it names, or the folder of its file, exists. */
+const LEAVES_FOLDER = /\b(?:mkdir|install|touch)\b/;
 
 /** @param leftOut the sidecars and init containers that have not run in a trial */
 export function absentMaker(
@@ -24,13 +27,18 @@ export function absentMaker(
   const needsFolder = kind === "folder" || (kind === "log" && mustExist !== true);
   const fileName = needsFolder ? undefined : posix.basename(path);
   // A hook or a sidecar often names an audit log only to enable the device or to ship the log, which creates no folder.
-  const creates = (command: string): boolean =>
-    CREATES_EITHER.test(command) || (needsFolder ? CREATES_FOLDERS : CREATES_FILES).test(command);
+  const ownProgram = needsFolder ? CREATES_FOLDERS : kind === "log" ? CREATES_LOGS : DOWNLOADS;
+  const creates = (command: string): boolean => CREATES_EITHER.test(command) || ownProgram.test(command);
   // An init container exists to prepare the pod, so an unknown program counts there.
   const prepares = (command: string): boolean =>
     creates(command) || !(CREATES_NOTHING.test(command) || CREATES_FOLDERS.test(command));
-  const mayCreate = (words: readonly string[] = [], at = folder, counts = creates): boolean =>
-    commandsIn(words).some((command) => counts(command) && namesTarget(command, at, fileName));
+  const mayCreate = (words: readonly string[] = [], at = folder, isInit = false): boolean => {
+    const commands = commandsIn(words);
+    const naming = commands.filter((command) => namesTarget(command, at, fileName));
+    // A script that fetches a plugin often names it only in another command, such as chmod.
+    if (isInit && kind === "plugin") return naming.length > 0 && commands.some(prepares);
+    return naming.some(isInit ? prepares : creates);
+  };
 
   const server = serverContainer(pod?.containers);
   if (mayCreate(postStartCommand(set))) return "the postStart hook";
@@ -44,11 +52,7 @@ export function absentMaker(
     (container.volumeMounts ?? [])
       .filter(({ name }) => name === place.mount?.name)
       .some(({ mountPath }) =>
-        mayCreate(
-          commandLine(container),
-          posix.join(mountPath, inside),
-          inits.includes(container) ? prepares : creates,
-        ),
+        mayCreate(commandLine(container), posix.join(mountPath, inside), inits.includes(container)),
       );
   const maker = [...inits, ...sidecars].find(
     (one) => leftOut.includes(one.name) && canWrite(one, place) && isMaker(one),
@@ -56,11 +60,11 @@ export function absentMaker(
   return maker && `the container ${maker.name}`;
 }
 
-/** Returns the paths on the container's volumes that its command line passes to mkdir. */
+/** Returns the paths on the container's volumes that its command line passes to mkdir, install or touch. */
 export function foldersMadeBy(container: V1Container): string[] {
   const mounts = container.volumeMounts ?? [];
   return commandsIn(commandLine(container))
-    .filter((command) => CREATES_FOLDERS.test(command))
+    .filter((command) => LEAVES_FOLDER.test(command))
     .flatMap(wordsOf)
     .filter((word) => mounts.some(({ mountPath }) => word.startsWith(asFolder(mountPath))));
 }
@@ -82,7 +86,8 @@ function commandsIn(words: readonly string[]): string[] {
   return words
     .join(" ")
     .replaceAll("\\\n", " ")
-    .split(/[;&|\n]/);
+    .split(/[;&|\n]/)
+    .filter((command) => command.trim() !== "");
 }
 
 function wordsOf(command: string): string[] {

@@ -242,6 +242,21 @@ describe("the trial migration and the audit devices (I52)", () => {
     assert.equal((await run()).needsNotProven, 1);
   });
 
+  for (const client of ["curl -d", "wget --post-data"])
+    it(`refuses a missing log with mode 0000 if the postStart hook only enables its device with ${client}`, async () => {
+      const command = [
+        "sh",
+        "-c",
+        `${client} '{"options":{"file_path":"/tmp/a.log"}}' $BAO_ADDR/v1/sys/audit/a`,
+      ];
+      const { run } = await installed({
+        api: auditing("/tmp/a.log", { mode: "0000" }),
+        lacks: /^file /,
+        server: { lifecycle: { postStart: { exec: { command } } } },
+      });
+      await refuses(run(), "I52", /cannot open \/tmp\/a\.log/);
+    });
+
   it("refuses a missing log with mode 0000 although the server's command copies another file into its folder", async () => {
     const { run } = await installed({
       api: auditing("/tmp/a.log", { mode: "0000" }),
@@ -441,6 +456,30 @@ describe("the trial migration and an init container that it does not run (I52)",
     const { run } = await withInit(["chown", "-R", "100", "/openbao/data"]);
     await refuses(run(NONE), "I52", /cannot open \/openbao\/data\/trail.*mkdir.*trial\.containers/s);
   });
+
+  async function runWithPluginInit(script: string) {
+    const initContainers = [{ name: "prepare", command: ["sh", "-c", script], volumeMounts: [PLUGINS] }];
+    const config = 'plugin_directory = "/plugins"';
+    const { run, fixture } = await installed({
+      api: plugin(),
+      config,
+      deadOn: ["trial"],
+      pod: { initContainers },
+    });
+    fixture.kube.patch(`${PODS}/openbao-0`, { spec: { initContainers } });
+    return run(NONE);
+  }
+
+  for (const script of [
+    "mkdir -p /plugins && /scripts/fetch.sh && chmod +x /plugins/shelf",
+    'wget -O "$DIR/shelf" "$URL" && chmod +x /plugins/shelf',
+  ])
+    it(`only warns of a missing plugin if that container runs "${script}"`, async () => {
+      assert.equal((await runWithPluginInit(script)).needsNotProven, 1);
+    });
+
+  it("refuses a missing plugin if that container only prepares its folder", () =>
+    refuses(runWithPluginInit("set -e; mkdir -p /plugins && chown 100 /plugins\n"), "I52", /mount shelf\//));
 
   for (const program of ["chown", "/bin/rm", "find"])
     it(`refuses a missing folder if that container only passes it to ${program}`, async () => {

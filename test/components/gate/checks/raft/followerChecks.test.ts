@@ -169,6 +169,8 @@ describe("files that only the first server has (I52)", () => {
   const INIT_SCRIPTS = [
     ["trail", "mkdir -p /openbao/data/trail", "PASS"],
     ["prüfung+1", "mkdir -p /openbao/data/prüfung+1/old", "PASS"],
+    ["trail", "install -d -o 100 /openbao/data/trail", "PASS"],
+    ["trail", "touch /openbao/data/trail/a.log", "PASS"],
     ["trail", "true", "FAIL"],
     ["trail", "find /openbao/data/trail -mtime +30 -delete", "FAIL"],
     ["logs/audit", "mkdir -p /openbao/data/logs/server", "FAIL"],
