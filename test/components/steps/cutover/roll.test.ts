@@ -181,7 +181,7 @@ describe("step roll, when it runs again after it was done,", () => {
 
   it("does not restart the only server after a change of the pod template if step stop had replaced the pod", async () => {
     const fixture = flipped().onRaft();
-    await fixture.journal.append({ step: "roll", beat: "found", observed: {} });
+    await fixture.context.journal.append({ step: "roll", beat: "found", observed: {} });
     const removed = remakes(fixture, () => undefined);
     assert.equal((await fixture.run(roll)).result, "already-done");
     assert.deepEqual(removed, []);
