@@ -1,5 +1,5 @@
 // Finds the hook or container that may create a file in a real server's pod, where no trial migration has run it.
-// Only its command line is known, so the answer never proves that the file will exist.
+// It reads only command lines, so a match does not prove that the file will exist.
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { posix } from "node:path";
 import { serverContainer } from "../cluster/serverContainer";
@@ -29,13 +29,14 @@ export function absentMaker(
   // A hook or a sidecar often names an audit log only to enable the device or to ship the log, which creates no folder.
   const ownProgram = needsFolder ? CREATES_FOLDERS : kind === "log" ? CREATES_LOGS : DOWNLOADS;
   const creates = (command: string): boolean => CREATES_EITHER.test(command) || ownProgram.test(command);
-  // An init container exists to prepare the pod, so an unknown program counts there.
+  // Init containers exist to prepare the pod. So any program that one of them runs may create the file, unless that
+  // program is known not to.
   const prepares = (command: string): boolean =>
     creates(command) || !(CREATES_NOTHING.test(command) || CREATES_FOLDERS.test(command));
   const mayCreate = (words: readonly string[] = [], at = folder, isInit = false): boolean => {
     const commands = commandsIn(words);
     const naming = commands.filter((command) => namesTarget(command, at, fileName));
-    // A script that fetches a plugin often names it only in another command, such as chmod.
+    // An init container may download a plugin with one command, and name its path only in another, such as chmod.
     if (isInit && kind === "plugin") return naming.length > 0 && commands.some(prepares);
     return naming.some(isInit ? prepares : creates);
   };
