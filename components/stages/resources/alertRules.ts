@@ -55,6 +55,7 @@ function volumeRules({ namespace, release }: AlertRuleOptions): AlertRule[] {
  * Returns the alerts for the servers and for Raft. OpenBao 2.4.0 keeps reporting stale gauges: an unsealed
  * server still reports "sealed" under another `cluster` label, and a former leader keeps its last autopilot
  * values. So the rules use each pod's maximum, and read the autopilot metrics only from the current leader.
+ * A gauge that is set only once disappears after `prometheus_retention_time`, for which the chart suggests 30 s.
  */
 function serverRules({ namespace, release, replicas }: AlertRuleOptions): AlertRule[] {
   const pods = `{namespace="${namespace}",pod=~"${release}-[0-9]+"}`;
@@ -65,10 +66,19 @@ function serverRules({ namespace, release, replicas }: AlertRuleOptions): AlertR
   // The chart's ServiceMonitor scrapes only the active server. Without a leader the metric disappears instead
   // of becoming 0, so the rule checks whether there was a leader during the last day.
   const hadLeader = active(`max_over_time(vault_core_active${pods}[1d])`);
+  // A sealed server sets its gauge only once, and refuses a scrape with a token. So the rule looks for a target that
+  // does not report "unsealed". If no server has reported for a day, OpenBaoMetricsAbsent applies instead.
+  const unsealed = `vault_core_unsealed${pods}`;
+  const sealed = `(max by (namespace, pod) (up${pods}) unless max by (namespace, pod) (${unsealed}) == 1) and on (namespace) max_over_time(${unsealed}[1d])`;
+  // The leader sets vault_raft_peers only when it takes over or the peers change. Autopilot reports each node all the
+  // time, but the gauge of a removed node stays for the retention time. So one of the two shows a lost voter.
+  const nodes = `count by (namespace) (max by (namespace, node_id) (vault_autopilot_node_healthy${pods} and on (namespace, pod) ${leader}))`;
+  const lostVoter = `${onLeader("vault_raft_peers")} < ${replicas} or ${nodes} < ${replicas}`;
   const rules = [
-    rule("OpenBaoSealed", `max by (namespace, pod) (vault_core_unsealed${pods}) == 0`, "5m", "critical", {
-      summary: "{{ $labels.pod }} is sealed",
-      description: "Unseal it with the stored key. Never initialise it: the store has its keys.",
+    rule("OpenBaoSealed", sealed, "5m", "critical", {
+      summary: "{{ $labels.pod }} is sealed, or does not answer",
+      description:
+        "If it is sealed, unseal it with the stored key. Never initialise it: the store has its keys.",
     }),
     rule("OpenBaoNoLeader", `${hadLeader} unless ${active(`vault_core_active${pods}`)}`, "2m", "critical", {
       summary: "OpenBao has no active node",
@@ -78,11 +88,11 @@ function serverRules({ namespace, release, replicas }: AlertRuleOptions): AlertR
       summary: "autopilot finds a Raft node unhealthy",
       description: "bao operator raft autopilot state names it. One more loss can cost the quorum.",
     }),
-    rule("OpenBaoVoterLost", `${onLeader("vault_raft_peers")} < ${replicas}`, "5m", "critical", {
+    rule("OpenBaoVoterLost", lostVoter, "5m", "critical", {
       summary: `fewer than ${replicas} nodes are in the Raft configuration`,
       description: "bao operator raft list-peers shows who is left; the lost pod joins again by itself.",
     }),
-    rule("OpenBaoMetricsAbsent", `absent(vault_core_unsealed${pods})`, "15m", "warning", {
+    rule("OpenBaoMetricsAbsent", `absent(${unsealed})`, "15m", "warning", {
       summary: "no metrics of OpenBao arrive, so that the alerts above are blind",
       description: "They need the telemetry stanza and a ServiceMonitor or PodMonitor for sys/metrics.",
     }),

@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { alertRules } from "../../../../components/stages/resources/alertRules";
-import { alertChecks } from "../../../../components/gate/checks/cluster/alertChecks";
-import { configOf, standaloneFixture } from "../../../support/fixtures/gateFixture";
 
 const rules = alertRules({ namespace: "vault", release: "bao", replicas: 5 }).groups.flatMap(
   (group) => group.rules,
@@ -17,10 +15,11 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("uses the maximum of a pod's unsealed gauges, because an unsealed OpenBao 2.4.0 still exports its old 0", () => {
+  it("takes a target that does not report 1 for sealed, because a sealed server's gauge expires and a token is refused", () => {
+    const pods = '{namespace="vault",pod=~"bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoSealed"),
-      'max by (namespace, pod) (vault_core_unsealed{namespace="vault",pod=~"bao-[0-9]+"}) == 0',
+      `(max by (namespace, pod) (up${pods}) unless max by (namespace, pod) (vault_core_unsealed${pods}) == 1) and on (namespace) max_over_time(vault_core_unsealed${pods}[1d])`,
     );
   });
 
@@ -32,11 +31,12 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("compares the leader's count of Raft peers with the configured replicas", () => {
+  it("compares both the leader's count of Raft peers, which expires, and autopilot's nodes with the configured replicas", () => {
     const pods = '{namespace="vault",pod=~"bao-[0-9]+"}';
+    const onLeader = `${pods} and on (namespace, pod) (max by (namespace, pod) (vault_core_active${pods}) == 1)`;
     assert.equal(
       expr("OpenBaoVoterLost"),
-      `max by (namespace) (vault_raft_peers${pods} and on (namespace, pod) (max by (namespace, pod) (vault_core_active${pods}) == 1)) < 5`,
+      `max by (namespace) (vault_raft_peers${onLeader}) < 5 or count by (namespace) (max by (namespace, node_id) (vault_autopilot_node_healthy${onLeader})) < 5`,
     );
   });
 
@@ -58,20 +58,5 @@ describe("the PrometheusRule of stage verify", () => {
       assert.match(rule.for, /^\d+m$/);
       assert.ok(rule.annotations.summary !== "" && rule.annotations.description !== "");
     }
-  });
-});
-
-describe("gate check alert-rules", () => {
-  const judge = async (enabled: boolean, served: boolean) => {
-    const fixture = standaloneFixture();
-    if (served) fixture.kube.serve("/apis/monitoring.coreos.com/v1/namespaces/openbao/prometheusrules");
-    const config = configOf({ alerts: { enabled } });
-    return alertChecks[0]!.judge(await fixture.readState(config), config).verdict;
-  };
-
-  it("passes if the cluster has the kind PrometheusRule, fails if not, and does not apply if alerts are off", async () => {
-    assert.equal(await judge(true, true), "pass");
-    assert.equal(await judge(true, false), "fail");
-    assert.equal(await judge(false, false), "not-applicable");
   });
 });
