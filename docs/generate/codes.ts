@@ -659,4 +659,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "The certificate is valid only for the first server's name, so no other server can join.",
     "Issue the certificate for `*.RELEASE-internal` as well.",
   ],
+  I54: [
+    "On Raft, the chart's ServiceMonitor scrapes only the active server, so no alert fires for a sealed one.",
+    "Add a monitor that selects every server: docs/day-after.md#monitoring.",
+  ],
 };

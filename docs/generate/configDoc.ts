@@ -12,9 +12,9 @@ const NOTES: { readonly [Key in keyof MigrationConfig]?: string } = {
 the talosctl on your PATH and without a reboot. Nodes that accept traffic by default are not changed.`,
   tls: `The program trusts only this CA and this name, and never falls back to HTTP. It does not change the listener. The certificate must contain
 the name of every node, or \`*.RELEASE-internal\`. A listener that requires client certificates is not supported.`,
-  alerts: `The PrometheusRule \`RELEASE-raft\` has alerts for full volumes, a sealed node, a missing leader, lost voters and missing metrics. It needs the
-\`telemetry\` stanza with the prefix \`vault\`, and a ServiceMonitor. On Raft, the chart's ServiceMonitor scrapes only the leader. To scrape all
-servers, add a ServiceMonitor that selects the label \`openbao-internal: "true"\`. The rule stays until you delete it.`,
+  alerts: `The PrometheusRule \`RELEASE-raft\` has alerts for full volumes, a sealed node, a missing leader, lost voters and missing metrics. It needs
+[a monitor that scrapes every server](day-after.md#monitoring), and the preview says if something keeps its alerts from firing. The rule stays until
+you delete it.`,
 };
 
 export const CONFIG_PAGE: Page = {

@@ -31,6 +31,8 @@ export const NAMESPACE_READS: readonly KubePermission[] = [
   ...permissions("list", "verticalpodautoscalers", "autoscaling.k8s.io"),
   ...permissions("list", "scaledobjects", "keda.sh"),
   ...permissions("list", "prometheusrules", "monitoring.coreos.com"),
+  // Without these two, the gate only warns that it could not read the monitors.
+  ...permissions("list", "servicemonitors podmonitors", "monitoring.coreos.com"),
   ...permissions("list", "volumesnapshots", "snapshot.storage.k8s.io"),
   // These two are optional. Without them, check volume-users knows backup tools only by their annotations.
   ...permissions("list", "schedules", "k8up.io"),
@@ -93,7 +95,9 @@ export const CLUSTER_READS: readonly KubePermission[] = [
  * looks for unsealers only in OpenBao's namespace, and says so. Without listing OpenEBS's volumes, it judges by
  * their StorageClass whether a second pod can mount them. Without the EndpointSlice of the API server, it does not know
  * on which port that server listens, and leaves the question to step network-probe. Without listing the Kustomizations
- * of all namespaces, it looks for other readers of a file in Git only among those beside the release's own.
+ * of all namespaces, it looks for other readers of a file in Git only among those beside the release's own. Without
+ * listing the Prometheus Operator's objects of all namespaces, it finds only the monitors in OpenBao's namespace, and does
+ * not know whether a Prometheus loads the alerts.
  */
 export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("get", "nodes/proxy"),
@@ -104,6 +108,7 @@ export const SPARED_READS: readonly KubePermission[] = [
   ...permissions("list", "lvmvolumes", "local.openebs.io"),
   ...permissions("get", "endpointslices", "discovery.k8s.io"),
   ...permissions("list", "kustomizations", "kustomize.toolkit.fluxcd.io"),
+  ...permissions("list", "servicemonitors podmonitors prometheuses", "monitoring.coreos.com"),
 ];
 
 function permissions(verb: string, resources: string, group = ""): KubePermission[] {

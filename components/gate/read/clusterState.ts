@@ -14,6 +14,7 @@ import { readAdmission, type AdmissionView } from "./cluster/readAdmission";
 import type { ArgoView } from "../deliveries/argocd/readArgo";
 import type { AutoscalerView } from "./raft/readAutoscalers";
 import type { CheckoutView } from "./readCheckout";
+import type { MonitoringView, RuleSelection } from "./monitoring/readMonitoring";
 import type { SharingView } from "./readSharing";
 import { readClaims, readNamespaced, readNodes } from "./readCluster";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
@@ -202,6 +203,9 @@ export interface ClusterState extends FluxState {
   readonly application: Observed<ApplicationView | undefined>;
   /** True if the cluster has the PrometheusRule resource type. */
   readonly prometheusRules: Observed<boolean>;
+  readonly monitoring: Observed<MonitoringView | undefined>;
+  /** Read only if the config sets `alerts.enabled`. */
+  readonly ruleSelections: Observed<readonly RuleSelection[]>;
   readonly podWebhooks: Observed<readonly WebhookView[]>;
   /** How the pod template's containers differ from those of the first server's pod, apart from the node id. */
   readonly pendingContainers: Observed<readonly string[]>;

@@ -15,6 +15,7 @@ import { readAccess } from "./cluster/readAccess";
 import { readArgo } from "../deliveries/argocd/readArgo";
 import { readAutoscalers } from "./raft/readAutoscalers";
 import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
+import { readMonitoring, readRuleSelections } from "./monitoring/readMonitoring";
 import { readSharing } from "./readSharing";
 import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
@@ -70,6 +71,8 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       readApplication(kube, reader.config),
     ),
     prometheusRules: reader.read("the PrometheusRules", (kube) => servesRules(kube, reader.config.namespace)),
+    monitoring: readMonitoring(reader),
+    ruleSelections: readRuleSelections(reader),
     checkout: Promise.all([releaseObject, configMap]).then(([seen, map]) =>
       readGit(reader, {
         values: effectiveValues(valueOr(seen, undefined) ?? { values: {} }),

@@ -1,8 +1,12 @@
 import { topLevel, type ServerConfig } from "./configBlocks";
 import { ServerConfigError } from "./hclTokens";
 
-/** The values that OpenBao takes for true. */
 const TRUE_VALUES: readonly unknown[] = [true, 1, "1", "t", "T", "true", "True", "TRUE"];
+
+/** Returns true if OpenBao takes the value of a setting for true. */
+export function isTrue(value: unknown): boolean {
+  return TRUE_VALUES.includes(value);
+}
 
 /**
  * Reads a boolean setting of a server config. A config that cannot be parsed counts as not having the setting, because
@@ -11,7 +15,7 @@ const TRUE_VALUES: readonly unknown[] = [true, 1, "1", "t", "T", "true", "True",
 export function topLevelFlag(config: ServerConfig, name: string): boolean | undefined {
   try {
     const value = topLevel(config, name);
-    return value === undefined || value === null ? undefined : TRUE_VALUES.includes(value);
+    return value === undefined || value === null ? undefined : isTrue(value);
   } catch (error) {
     if (error instanceof ServerConfigError) return undefined;
     throw error;

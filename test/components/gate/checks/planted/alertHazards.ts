@@ -1,3 +1,4 @@
+import { withChartMonitor } from "../../../../support/fixtures/monitors";
 import type { PlantedHazard } from "./plantedHazard";
 
 export const alertHazards: readonly PlantedHazard[] = [
@@ -6,5 +7,12 @@ export const alertHazards: readonly PlantedHazard[] = [
     title: "that alerts are enabled in a cluster without the PrometheusRule resource type (I34)",
     plant: () => undefined,
     found: /no PrometheusRule resource type/,
+  },
+  {
+    check: "servers-scraped",
+    title: "that the chart's ServiceMonitor will scrape only the active server (I54)",
+    plant: (fixture) => withChartMonitor(fixture),
+    found: /ServiceMonitor openbao scrapes only the active server/,
+    remedy: /name: openbao-all-servers/,
   },
 ];
