@@ -228,7 +228,7 @@ rules:
     resources: [applications]
     verbs: [list]
   - apiGroups: [velero.io]
-    resources: [backups, backupstoragelocations, datauploads, podvolumebackups]
+    resources: [backups, backupstoragelocations, datauploads, podvolumebackups, schedules]
     verbs: [list]
   - apiGroups: [snapshot.storage.k8s.io]
     resources: [volumesnapshotcontents]

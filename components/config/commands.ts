@@ -62,7 +62,7 @@ export type Command =
       readonly literal?: boolean;
     }
   | { readonly tool: "pipe"; readonly commands: readonly Command[] }
-  | { readonly tool: "pulumi" | "bao" | "git"; readonly args: readonly string[] };
+  | { readonly tool: "pulumi" | "bao" | "git" | "sed"; readonly args: readonly string[] };
 
 export function kubectl(args: readonly string[], scope?: Scope): Command {
   return { tool: "kubectl", args, ...(scope && { scope }) };
@@ -113,6 +113,10 @@ export function bao(...args: readonly string[]): Command {
 
 export function git(...args: readonly string[]): Command {
   return { tool: "git", args };
+}
+
+export function sed(...args: readonly string[]): Command {
+  return { tool: "sed", args };
 }
 
 /** A shell pipeline: each command reads the output of the previous one. */
@@ -173,6 +177,7 @@ function buildArgv(command: Exclude<Command, { tool: "pipe" }>, place: Place): r
       return ["pulumi", ...command.args, "--stack", stack];
     case "bao":
     case "git":
+    case "sed":
       return [command.tool, ...command.args];
   }
 }

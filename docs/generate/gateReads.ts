@@ -84,6 +84,8 @@ export const CLUSTER_READS: readonly KubePermission[] = [
   ...permissions("list", "pushsecrets", "external-secrets.io"),
   ...permissions("list", "applications", "argoproj.io"),
   ...permissions("list", "backups backupstoragelocations podvolumebackups datauploads", "velero.io"),
+  // This one is optional. Without it, check volume-users does not know which audit claims Velero selects.
+  ...permissions("list", "schedules", "velero.io"),
   ...permissions("list", "volumesnapshotcontents", "snapshot.storage.k8s.io"),
 ];
 

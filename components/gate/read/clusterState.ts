@@ -18,7 +18,7 @@ import type { MonitoringView, RuleSelection } from "./monitoring/readMonitoring"
 import type { SharingView } from "./readSharing";
 import { readClaims, readNamespaced, readNodes } from "./readCluster";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
-import type { StorePlace, VolumeUser } from "./storage/readDataVolume";
+import type { StorePlace } from "./storage/readDataVolume";
 import type { HelmView } from "../deliveries/helm/readHelm";
 import { readRelatedObjects, type WantedSealView } from "./readRelatedObjects";
 import { readFollowers, type FollowerStart } from "./raft/readFollowers";
@@ -48,12 +48,12 @@ import type { VeleroView } from "./backup/readVelero";
 import type { ClaimView, FreeVolume, StorageClassView, VolumeUse, VolumeView } from "./storage/readStorage";
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import type { NodeView, PodView, StatefulSetView } from "../../cluster/readWorkload";
-import { deepFreeze, notKnown, observe, type Observed } from "./observed";
+import { known, mapObserved, deepFreeze, notKnown, observe, type Observed } from "./observed";
 import type { FoundServer, LikelyKeySecret } from "./server/findServers";
 import type { Reader } from "./reader";
 import type { ApplicationView } from "../deliveries/argocd/readApplication";
 import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
-import { readBackupTools } from "./workloads/readBackupTools";
+import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeUsers";
 import type { BackupKey } from "../../steps/localBackupFile";
 import type { FluxState } from "../deliveries/flux/readFlux";
 import { readEdits, type EditsView } from "./readEdits";
@@ -105,9 +105,8 @@ export interface ClusterState extends FluxState {
   readonly storePlace: Observed<StorePlace | undefined>;
   /** The server's volumes, and the containers that mount them. */
   readonly fileLayout: Observed<V1StatefulSet>;
-  readonly volumeUsers: Observed<readonly VolumeUser[]>;
-  /** Sentences about the backup tools that copy the data volume, or run a command in the server's pod. */
-  readonly backupTools: Observed<readonly string[]>;
+  /** The workloads and backups that name a claim of the first server. */
+  readonly volumeUsers: Observed<VolumeUsersView>;
   readonly volumes: Observed<readonly VolumeView[]>;
   readonly volumeUse: Observed<readonly VolumeUse[]>;
   readonly storageClasses: Observed<readonly StorageClassView[]>;
@@ -311,7 +310,9 @@ export async function readClusterState(
     admission,
     successors: readSuccessors(reader, cluster),
     unplacedFollower: readUnplacedFollower(reader, cluster, nodes.parts.nodes),
-    backupTools: readBackupTools(reader, cluster, claimObjects),
+    volumeUsers: mapObserved(known(cluster), "the users of the volumes", (started) =>
+      readVolumeUsers(reader, { ...started, claims: claimObjects }),
+    ),
     settings: reader.read(`the ConfigMap ${SETTINGS_NAME}`, (kube) => readSettings(kube, config.namespace)),
     unsealers: readUnsealers(reader, cluster.set),
     raftWrites: readRaftWrites(reader, cluster),

@@ -19,7 +19,7 @@ import { tokenInFile } from "./server/readServers";
 import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./raft/readNetwork";
 import { budgetView } from "../../cluster/budget";
 import { readPolicies } from "./raft/readPolicies";
-import { storePlace, volumeUsers } from "./storage/readDataVolume";
+import { storePlace } from "./storage/readDataVolume";
 import { jobView } from "./workloads/readJobs";
 import { releaseView } from "./readRelease";
 import { serverConfigView } from "./server/readServerConfig";
@@ -179,14 +179,6 @@ export function readNamespaced(reader: Reader) {
         return items.flatMap((item) => podWebhooks(item, server));
       },
     ),
-    // Failed reads are treated as empty here, because other checks report them.
-    volumeUsers: then(Promise.all([set, podObjects, cronJobs]).then(known), ([one, all, jobs]) =>
-      volumeUsers(release, {
-        set: valueOr(one, undefined),
-        pods: valueOr(all, []),
-        cronJobs: valueOr(jobs, []),
-      }),
-    ),
     pendingContainers: then(Promise.all([set, podObjects]).then(known), ([one, all]) => {
       const pod = valueOr(all, []).find((item) => item.metadata?.name === `${release}-0`);
       return pod === undefined ? [] : pendingContainers(valueOr(one, undefined), pod);
@@ -208,6 +200,7 @@ export function readNamespaced(reader: Reader) {
     parts: { ...parts, storePlace: place },
     pods,
     podObjects,
+    cronJobs,
     set,
     releaseObject,
     secretObject,

@@ -1,10 +1,14 @@
 import type { MigrationConfig } from "../../../config/configSchema";
 import { deliveryOf } from "../../../release/deliveryOf";
+import { docsPath } from "../../../config/commands";
+import type { RemedyPart } from "../../../config/remedy";
+import { SNAPSHOTS_PAGE, volumeFindings, type VolumeFinding } from "../../read/volumeUsers/volumeFindings";
+import type { Volume } from "../../read/volumeUsers/volumeUser";
 import { valueOr } from "../../read/observed";
 import { MOVER } from "../../read/storage/readDataVolume";
 import type { ClusterState } from "../../read/clusterState";
-import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer } from "../../derived/progress";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
+import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer, isPastStage } from "../../derived/progress";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
 import { selectorMatchesLabels } from "../../../cluster/selector";
@@ -127,9 +131,9 @@ export const storeLocationChecks: readonly Check[] = [
       const expected = `no other pod that can write to claim data-${release}-0`;
       if (!willStopServer(state))
         return notApplicable("the server will not be stopped, or the step that stops it checks this itself");
-      return judgeObserved(state.volumeUsers, expected, (users) =>
+      return judgeObserved(state.volumeUsers, expected, ({ writingPods }) =>
         failIfAny(
-          users.filter(({ staysWriting }) => staysWriting).map(({ name }) => name),
+          writingPods.map((name) => `pod ${name}`),
           "none",
           expected,
         ),
@@ -143,32 +147,28 @@ export const storeLocationChecks: readonly Check[] = [
     id: "volume-users",
     stage: "every",
     hazard: {
-      ids: ["F89", "I24"],
-      loss: "on Raft, a copy of the volume's files is a copy of open databases, which is not a reliable backup",
+      ids: ["F89", "I24", "I34"],
+      loss: "on Raft, a copy of the data volume's files is not a reliable backup, and the first server's audit log lacks the requests that another leader has served",
     },
     severity: "warn",
     waivable: true,
     examines:
-      "CronJobs, pods and sidecars that mount claim data-<release>-0, or copy from it with kubectl. Also the annotations of K8up, Velero, Kasten and Stash, and, if you may list them, K8up's Schedules, VolSync's ReplicationSources and the newest Velero Backup",
-    judge: (state, { release }) => {
-      const expected = "backups that use Raft snapshots, and nothing else that accesses the data volume";
-      return judgeObserved(state.volumeUsers, expected, (users) => {
-        const names = users
-          .filter(({ staysWriting }) => !staysWriting || !willStopServer(state))
-          .map(({ name }) => name);
-        return failIfAny(
-          [
-            ...names.map((name) => `${name} accesses the files of volume data-${release}-0`),
-            ...valueOr(state.backupTools, []),
-            ...describeVeleroAccess(state),
-          ],
-          "none",
-          expected,
+      "CronJobs, pods and their workloads that mount claim data-<release>-0 or audit-<release>-0, sidecars on the data volume, and CronJobs that read either volume or the first pod's log with kubectl. Also the annotations of K8up, Velero, Kasten and Stash, and, if you may list them, the Schedules of K8up and Velero, VolSync's ReplicationSources and the newest Velero Backup",
+    judge: (state, config) => {
+      const expected =
+        "backups that use Raft snapshots, nothing else that accesses the data volume, and the same readers for the audit log of every server";
+      return judgeObserved(state.volumeUsers, expected, (view) => {
+        // Until the server is stopped, check volume-writers reports the pods that can write to its data.
+        const users = view.users.filter(
+          ({ source }) => !(source.type === "workload" && source.staysWriting && willStopServer(state)),
         );
+        const findings = [...volumeFindings({ ...view, users }, config), ...veleroFindings(state)];
+        if (findings.length === 0) return pass("none", expected);
+        return fail(shortList(findings.map(({ found }) => found)), expected, volumeRemedy(findings, state));
       });
     },
     remedy:
-      "If it is a backup, keep it until the cutover. Then replace it with one that takes Raft snapshots, such as the chart's snapshotAgent. The migration does not pause a backup operator, so choose a time at which no backup is due. Stage land resumes a CronJob without changing it.",
+      "After stage land, replace a backup of the data volume with Raft snapshots, and copy whatever reads the first server's audit log for each other server. The finding has the commands.",
   },
 ];
 
@@ -186,8 +186,26 @@ function willStopServer(state: ClusterState): boolean {
   return !state.method.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
 }
 
+function volumeRemedy(findings: readonly VolumeFinding[], state: ClusterState): RemedyPart[] {
+  const has = (volume: Volume): boolean => findings.some((one) => one.volume === volume);
+  const timing = [
+    "Make these changes after stage land.",
+    ...(has("audit") ? ["The other servers and their claims do not exist before stage replicas."] : []),
+    ...(has("data") && willStopServer(state)
+      ? ["The migration does not pause a backup operator, so run the cutover when no backup is due."]
+      : []),
+  ];
+  return [
+    ...(isPastStage(state, "land") ? [] : [timing.join(" ")]),
+    ...findings.flatMap(({ found, fix, commands }) => [
+      findings.length > 1 ? `${found}. ${fix}` : fix,
+      ...commands,
+    ]),
+  ];
+}
+
 /** Describes the file system backup and the hooks of the newest Velero Backup, which need no annotation. */
-function describeVeleroAccess({ velero, statefulSet }: ClusterState): string[] {
+function veleroFindings({ velero, statefulSet }: ClusterState): VolumeFinding[] {
   const backup = valueOr(velero, undefined)?.[0];
   if (backup === undefined) return [];
   const labels = valueOr(statefulSet, undefined)?.podLabels ?? {};
@@ -196,5 +214,10 @@ function describeVeleroAccess({ velero, statefulSet }: ClusterState): string[] {
     ...(backup.hookSelectors.some((one) => selectorMatchesLabels(one, labels))
       ? ["runs a command in the server's pod"]
       : []),
-  ].map((effect) => `Velero ${effect} (Backup ${backup.name})`);
+  ].map((effect) => ({
+    volume: "data",
+    found: `Velero ${effect} (Backup ${backup.name})`,
+    fix: `Schedule Raft snapshots, and rely on them instead: ${docsPath(SNAPSHOTS_PAGE)}`,
+    commands: [],
+  }));
 }

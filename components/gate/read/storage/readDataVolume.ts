@@ -1,11 +1,7 @@
 import { posix } from "node:path";
-import { claimUse, podUse, runningContainers } from "../../../cluster/claimUse";
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
+import { at, listAt, nameOf, textAt } from "../../../cluster/fields";
 import { serverContainer } from "../../../cluster/serverContainer";
-import { clean } from "../../../text/text";
 import { ownVolumes } from "../../../openbao/config/volumePaths";
-import { PAUSED_ANNOTATION } from "../../../release/release";
-import { commandLine, takesSnapshot } from "../workloads/readJobs";
 
 /** The name of the chart's claim template for the data volume, and the default mount path of that volume. */
 const DATA = { name: "data", at: "/openbao/data" };
@@ -112,71 +108,4 @@ function volumeOf(
     on: ["emptyDir", "ephemeral"].includes(kind) ? "pod" : "other",
     words: `the ${kind} volume "${name}"`,
   };
-}
-
-/** A pod, CronJob or sidecar, other than the server, that has access to the files on the data volume. */
-export interface VolumeUser {
-  /** The kind and name, such as `CronJob nightly-tar`. */
-  readonly name: string;
-  /**
-   * True for a pod that can keep writing to the data volume during the migration. Jobs do not count because
-   * they end, and CronJobs do not count because the migration suspends them.
-   */
-  readonly staysWriting: boolean;
-}
-
-/** The pods, CronJobs and sidecars that mount the first server's data volume, or copy from it with kubectl. */
-export function volumeUsers(
-  release: string,
-  {
-    set,
-    pods,
-    cronJobs,
-  }: { readonly set: unknown; readonly pods: readonly unknown[]; readonly cronJobs: readonly unknown[] },
-): VolumeUser[] {
-  const claim = `data-${release}-0`;
-  const others = pods.flatMap((pod) => {
-    const use = nameOf(pod) === `${release}-0` ? undefined : podUse(pod, claim);
-    const isOfJob = listAt(pod, "metadata", "ownerReferences").some((one) => textAt(one, "kind") === "Job");
-    return use === undefined || isOfJob
-      ? []
-      : [{ name: `pod ${nameOf(pod)}`, staysWriting: use === "writes" }];
-  });
-  const dataAt = ownVolumes(set).find(({ name }) => name === DATA.name)?.at ?? DATA.at;
-  const names = [
-    ...cronJobs
-      .filter((one) => willRun(one) && copiesFiles(one, claim, dataAt))
-      .map((one) => `CronJob ${nameOf(one)}`),
-    ...sidecarsOn(set).map((name) => `container ${name} of the server's pod`),
-  ];
-  return [...others, ...names.map((name) => ({ name: clean(name), staysWriting: false }))];
-}
-
-/**
- * Returns true if the CronJob is not suspended, or if this program suspended it and will resume it after the
- * migration.
- */
-function willRun(cronJob: unknown): boolean {
-  const isPausedByUs = labelsAt(cronJob, "metadata", "annotations")[PAUSED_ANNOTATION] !== undefined;
-  return isPausedByUs || booleanAt(cronJob, "spec", "suspend") !== true;
-}
-
-/**
- * Returns true if the CronJob mounts the data volume or reads it with kubectl. A CronJob that takes a Raft
- * snapshot does not count, because it may only store the snapshot there.
- */
-function copiesFiles(cronJob: unknown, claim: string, dataAt: string): boolean {
-  const pod = at(cronJob, "spec", "jobTemplate", "spec", "template", "spec");
-  const lines = [...listAt(pod, "initContainers"), ...listAt(pod, "containers")].map(commandLine);
-  const reachesIn = lines.some((line) => /\bkubectl\b/.test(line) && line.includes(dataAt));
-  return (reachesIn || claimUse(pod, claim) !== undefined) && !lines.some(takesSnapshot);
-}
-
-function sidecarsOn(set: unknown): string[] {
-  const pod = at(set, "spec", "template", "spec");
-  const server = serverContainer(listAt(pod, "containers"));
-  return runningContainers(pod)
-    .filter((one) => one !== server && !takesSnapshot(commandLine(one)))
-    .filter((one) => listAt(one, "volumeMounts").some((mount) => textAt(mount, "name") === DATA.name))
-    .map((one) => textAt(one, "name") ?? "?");
 }

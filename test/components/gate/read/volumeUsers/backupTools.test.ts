@@ -39,12 +39,24 @@ describe("the check volume-users, for backup tools that have no pod between two 
 
   it("ignores backups of other volumes, a claim that opts out, and hooks that take Raft snapshots", async () => {
     for (const objects of [
-      { [POD]: annotated("backup.velero.io/backup-volumes", "audit,metadata") },
+      { [POD]: annotated("backup.velero.io/backup-volumes", "plugins,metadata") },
       { [POD]: annotated("pre.hook.backup.velero.io/command", JSON.stringify(SNAPSHOT)) },
       { ...SCHEDULE, [CLAIM]: annotated("k8up.io/backup", "false") },
       { [`${SOURCES}/other`]: { spec: { sourcePVC: "other" } } },
     ])
       assert.equal(await foundWith(objects), "none");
+  });
+
+  it("names Velero's annotation for the audit volume unless the pod template passes it on to every server", async () => {
+    const annotation = annotated("backup.velero.io/backup-volumes", "audit,metadata");
+    assert.match(
+      await foundWith({ [POD]: annotation }),
+      /^Velero backs up the audit claim audit-openbao-0, but not/,
+    );
+    assert.equal(
+      await foundWith({ [POD]: annotation, [STATEFUL_SET]: { spec: { template: annotation } } }),
+      "none",
+    );
   });
 
   it("names a K8up Schedule and a VolSync ReplicationSource", async () =>

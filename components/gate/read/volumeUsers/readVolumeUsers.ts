@@ -1,0 +1,94 @@
+// Reads the workloads and backups that name a claim of the first server.
+import { podUse } from "../../../cluster/claimUse";
+import { listAt, nameOf, textAt } from "../../../cluster/fields";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { clean } from "../../../text/text";
+import { mapObserved, valueOr, type Observed } from "../observed";
+import type { Reader } from "../reader";
+import { dataIn, type ReadData } from "../workloads/readScripts";
+import { backupTools } from "./backupTools";
+import { claimName, type VolumeUser } from "./volumeUser";
+import { workloadUsers } from "./workloadUsers";
+
+export interface VolumeUsersView {
+  readonly users: readonly VolumeUser[];
+  /**
+   * The pods that can keep writing to the first data volume during the migration.
+   * The pods of Jobs do not count, because they end, and the migration suspends CronJobs.
+   */
+  readonly writingPods: readonly string[];
+  /** What could not be read, such as "the CronJobs". Its users are missing from the list. */
+  readonly unread: readonly string[];
+}
+
+type Pending<T> = Promise<Observed<T>>;
+
+/** The reads that the caller has already started. */
+interface Started {
+  readonly set?: Pending<unknown>;
+  readonly podObjects?: Pending<readonly unknown[]>;
+  readonly cronJobs?: Pending<readonly unknown[]>;
+  readonly claims?: Pending<readonly unknown[]>;
+}
+
+/** A read that fails is noted in `unread`, and a kind that the cluster does not have counts as empty. */
+export async function readVolumeUsers(reader: Reader, started: Started = {}): Promise<VolumeUsersView> {
+  const { config } = reader;
+  const { namespace, release } = config;
+  const unread = new Set<string>();
+  const near = (api: string, rest: string): string => `${api}/namespaces/${namespace}/${rest}`;
+  const get = (what: string, path: string): Pending<unknown> =>
+    reader.read(what, (kube) => kube.find<KubeObject>(path));
+  const note = async <T>(what: string, read: Pending<T>): Promise<T | undefined> => {
+    const seen = await read;
+    if (!seen.known) unread.add(what);
+    return valueOr(seen, undefined);
+  };
+  const list = async (what: string, path: string, read?: Pending<readonly unknown[]>) =>
+    (await note(what, read ?? mapObserved(get(what, path), what, (all) => listAt(all, "items")))) ?? [];
+
+  const [set, pods, cronJobs, claims, k8upSchedules, replicationSources, veleroSchedules] = await Promise.all(
+    [
+      note(
+        "the StatefulSet",
+        started.set ?? get("the StatefulSet", near("/apis/apps/v1", `statefulsets/${release}`)),
+      ),
+      list("the pods", near("/api/v1", "pods"), started.podObjects),
+      list("the CronJobs", near("/apis/batch/v1", "cronjobs"), started.cronJobs),
+      list("the PersistentVolumeClaims", near("/api/v1", "persistentvolumeclaims"), started.claims),
+      list("K8up's Schedules", near("/apis/k8up.io/v1", "schedules")),
+      list("VolSync's ReplicationSources", near("/apis/volsync.backube/v1alpha1", "replicationsources")),
+      list("Velero's Schedules", "/apis/velero.io/v1/schedules"),
+    ],
+  );
+  const configMaps = new Map<string, Promise<unknown>>();
+  const readData: ReadData = async (kind, name) => {
+    if (kind === "secrets") return {};
+    const what = `the ConfigMap ${clean(name)}`;
+    const path = near("/api/v1", `configmaps/${encodeURIComponent(name)}`);
+    if (!configMaps.has(name)) configMaps.set(name, note(what, get(what, path)));
+    return dataIn(kind, await configMaps.get(name));
+  };
+  const objects = { set, pods, cronJobs, claims };
+  const users = [
+    ...(await workloadUsers(config, objects, readData)),
+    ...backupTools(config, { ...objects, k8upSchedules, replicationSources, veleroSchedules }),
+  ];
+  // Without this claim template, the other servers get no audit claim. Their containers still have logs.
+  const hasAuditClaims = listAt(set, "spec", "volumeClaimTemplates").some((one) => nameOf(one) === "audit");
+  return {
+    users: users.filter(
+      ({ volume, source }) =>
+        volume === "data" || hasAuditClaims || (source.type === "workload" && source.access !== "mount"),
+    ),
+    writingPods: pods.filter((pod) => staysWriting(pod, release)).map((pod) => clean(nameOf(pod))),
+    unread: [...unread].sort(),
+  };
+}
+
+function staysWriting(pod: unknown, release: string): boolean {
+  const isOfJob = listAt(pod, "metadata", "ownerReferences").some((one) => textAt(one, "kind") === "Job");
+  return (
+    nameOf(pod) !== `${release}-0` && !isOfJob && podUse(pod, claimName("data", release, 0)) === "writes"
+  );
+}

@@ -1,0 +1,213 @@
+// Says which users of the first server's claims have to change on Raft, and how. Each fix is for the state after stage
+// land, when the claims of all servers exist and the migration has resumed the CronJobs.
+import { VALUES } from "../../../chart/values";
+import { docsPath, kubectl, type Command } from "../../../config/commands";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { clean } from "../../../text/text";
+import { K8UP_BACKUP } from "./backupTools";
+import { copyReplicationSource, copyWorkload, destinationOfCopy, unsharedClaims } from "./copyCommands";
+import type { VolumeUsersView } from "./readVolumeUsers";
+import {
+  claimName,
+  copyName,
+  ordinalsUpTo,
+  type Volume,
+  type VolumeUser,
+  type WorkloadSource,
+} from "./volumeUser";
+
+export interface VolumeFinding {
+  readonly volume: Volume;
+  /** A sentence without its full stop. */
+  readonly found: string;
+  /** Sentences that lead to the commands, or that end with a page of the manual. */
+  readonly fix: string;
+  readonly commands: readonly Command[];
+}
+
+type Finding = Omit<VolumeFinding, "volume">;
+type Source = VolumeUser["source"];
+
+export const SNAPSHOTS_PAGE = "day-after.md#scheduled-snapshots";
+export const AUDIT_PAGE = "day-after.md#the-audit-logs-of-all-servers";
+
+/** Returns what remains to be done after stage land, as one piece of advice for each finding. */
+export function volumeAdvice(
+  view: VolumeUsersView,
+  config: MigrationConfig,
+): { readonly text: string; readonly commands: readonly Command[] }[] {
+  return volumeFindings(view, config).map(({ found, fix, commands }) => ({
+    text: `${found}. ${fix}`,
+    commands,
+  }));
+}
+
+export function volumeFindings({ users }: VolumeUsersView, config: MigrationConfig): VolumeFinding[] {
+  const findings = users.flatMap(({ volume, servers, source }) => {
+    const missing = ordinalsUpTo(config.replicas).filter((ordinal) => !servers.includes(ordinal));
+    if (volume === "audit" && missing.length === 0) return [];
+    const { found, fix, commands } =
+      volume === "data" ? dataFinding(source, config) : auditFinding(source, missing, config);
+    return [{ volume, found: clean(found, 600), fix: clean(fix, 1000), commands }];
+  });
+  // The pod and its template usually have the same annotations.
+  return findings.filter((one, index) => findings.findIndex(({ found }) => found === one.found) === index);
+}
+
+function dataFinding(source: Source, { release, replicas }: MigrationConfig): Finding {
+  const accesses = `accesses the files of volume ${claimName("data", release, 0)}`;
+  const finding = (found: string, action: string, command?: Command): Finding => ({
+    found,
+    fix: `If that is a backup, schedule Raft snapshots (${docsPath(SNAPSHOTS_PAGE)}), and then ${action}${command ? ":" : "."}`,
+    commands: command ? [command] : [],
+  });
+  const claims = ordinalsUpTo(replicas).map((ordinal) => claimName("data", release, ordinal));
+  const optOut = (found: string, key: string): Finding =>
+    finding(
+      found,
+      "exclude the data claims",
+      kubectl(["annotate", "pvc", ...claims, "--overwrite", `${key}=false`]),
+    );
+  switch (source.type) {
+    case "workload":
+      return finding(`${titleOf(source)} ${accesses}`, ...stopWorkload(source));
+    case "sidecar":
+      return finding(
+        `container ${source.name} of the server's pod ${accesses}`,
+        "remove it from your Helm values",
+      );
+    case "k8up":
+      return optOut(`K8up may copy the data volume (Schedule ${source.name})`, "k8up.io/backup");
+    case "annotation": {
+      const { effect, key, on } = source;
+      const found = `${effect} (annotation ${key})`;
+      if (on === "claim" && K8UP_BACKUP.test(key)) return optOut(found, key);
+      const objects = {
+        claim: ["pvc", ...claims],
+        pod: ["pod", ...ordinalsUpTo(replicas).map((ordinal) => `${release}-${ordinal}`)],
+        statefulset: ["statefulset", release],
+      }[on];
+      // Kubernetes refuses any change of a claim template, so the annotation of a claim has to stay in the Helm values.
+      const action =
+        on === "claim" ? "remove the annotation" : "remove the annotation from your Helm values, and here";
+      return finding(found, action, kubectl(["annotate", ...objects, `${key}-`]));
+    }
+    default:
+      return finding(
+        `VolSync copies the data volume (ReplicationSource ${source.name})`,
+        `pause it, ${ALSO_IN_SOURCE}`,
+        kubectl([
+          "patch",
+          "replicationsource",
+          source.name,
+          "--type=merge",
+          "-p",
+          '{"spec":{"paused":true}}',
+        ]),
+      );
+  }
+}
+
+const ALSO_IN_SOURCE = "also in Git or Helm if it comes from there";
+
+function stopWorkload({ kind, name }: WorkloadSource): [action: string, command?: Command] {
+  if (kind === "CronJob")
+    return [
+      `suspend it, ${ALSO_IN_SOURCE}`,
+      kubectl(["patch", "cronjob", name, "-p", '{"spec":{"suspend":true}}']),
+    ];
+  if (kind === "Deployment" || kind === "StatefulSet")
+    return [`stop it, ${ALSO_IN_SOURCE}`, kubectl(["scale", kind.toLowerCase(), name, "--replicas=0"])];
+  if (kind === "Pod" || kind === "DaemonSet")
+    return [`delete it, ${ALSO_IN_SOURCE}`, kubectl(["delete", kind.toLowerCase(), name])];
+  return ["remove that volume from it"];
+}
+
+/** @param missing the ordinals of the servers that the object does not serve */
+function auditFinding(source: Source, missing: readonly number[], config: MigrationConfig): Finding {
+  const { release } = config;
+  const claims = missing.map((ordinal) => claimName("audit", release, ordinal));
+  const butNot = `the audit claim ${claimName("audit", release, 0)}, but not ${claims.join(" or ")}`;
+  switch (source.type) {
+    case "workload":
+      return workloadFinding(source, missing, butNot, config);
+    case "annotation": {
+      const { effect, key, value } = source;
+      const found = `${effect} ${butNot} (annotation ${key})`;
+      if (value === undefined)
+        return {
+          found,
+          fix: `Add the first pod's annotation to ${VALUES.annotations} in your Helm values.`,
+          commands: [],
+        };
+      const commands = [kubectl(["annotate", "pvc", ...claims, `${key}=${clean(value)}`])];
+      return { found, fix: "Give the other claims that annotation:", commands };
+    }
+    case "velero": {
+      const labels = Object.entries(source.labels).map((pair) => pair.join("="));
+      const found = `Velero backs up ${butNot} (Schedule ${source.name})`;
+      if (labels.length === 0) return byHand(found, "Make it select every audit claim");
+      const commands = [kubectl(["label", "pvc", ...claims, ...labels])];
+      return { found, fix: "Give the other claims the labels that it selects:", commands };
+    }
+    default: {
+      const found = `VolSync copies ${butNot} (ReplicationSource ${source.name})`;
+      const destination = source.type === "volsync" ? source.destination : undefined;
+      if (destination === undefined)
+        return byHand(found, "Create one with its own destination for each claim");
+      const secrets = missing.map((ordinal) => destinationOfCopy(destination.value, ordinal));
+      return {
+        found,
+        fix:
+          destination.mover === "restic"
+            ? `Create ${named("Secret", secrets)} like ${destination.value}, each with another RESTIC_REPOSITORY. Then create a copy for each claim:`
+            : "Create a copy for each claim, which adds the server's number to the destination's path:",
+        commands: missing.map((ordinal) => copyReplicationSource(source.name, destination, release, ordinal)),
+      };
+    }
+  }
+}
+
+function workloadFinding(
+  source: WorkloadSource,
+  missing: readonly number[],
+  butNot: string,
+  { release }: MigrationConfig,
+): Finding {
+  const pods = missing.map((ordinal) => `${release}-${ordinal}`).join(" or ");
+  const found = {
+    mount: `${titleOf(source)} mounts ${butNot}`,
+    exec: `${titleOf(source)} reads the audit log of only one server, and misses it while ${pods} leads`,
+    logs: `${titleOf(source)} reads the log of only one server, and misses any audit log there while ${pods} leads`,
+  }[source.access];
+  // A copy of a workload that also mounts the first data claim could not start on another server's node.
+  if (!source.isCopyable || source.claims.some(({ claim }) => claim === claimName("data", release, 0)))
+    return byHand(found, "Make it read the log of every server");
+  const claims = unsharedClaims(source, release).flatMap((claim) => missing.map((n) => copyName(claim, n)));
+  const sentences = [
+    ...(claims.length > 0
+      ? [
+          `Create ${named("claim", claims)} first, because pods on different nodes cannot share its other claims.`,
+        ]
+      : []),
+    ...(source.access === "mount" ? [] : ["Its Role must allow the other pods, too."]),
+    `Make sure that copies of it would not overwrite each other's output (${docsPath(AUDIT_PAGE)}), and then create them:`,
+  ];
+  return {
+    found,
+    fix: sentences.join(" "),
+    commands: missing.map((ordinal) => copyWorkload(source, release, ordinal)),
+  };
+}
+
+function byHand(found: string, action: string): Finding {
+  return { found, fix: `${action}: ${docsPath(AUDIT_PAGE)}`, commands: [] };
+}
+
+function titleOf({ kind, name }: WorkloadSource): string {
+  return `${kind === "Pod" ? "pod" : kind} ${name}`;
+}
+
+function named(noun: string, names: readonly string[]): string {
+  return `the ${noun}${names.length > 1 ? "s" : ""} ${names.join(", ")}`;
+}
