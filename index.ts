@@ -85,9 +85,10 @@ async function plan() {
   stages.add("verify", VerifyStage, { config, hasPrometheusRules: valueOr(state.prometheusRules, true) });
   stages.add("land", LandStage, { config, chart: planParts.chart, wasSummaryShown });
   stages.add("harden", HardenStage, { config });
-  if (config.cleanup !== undefined) new CleanupStage("cleanup", { config }, { dependsOn: stages.end });
+  const cleanup = config.cleanup && new CleanupStage("cleanup", { config }, { dependsOn: stages.end });
 
-  return { stage: config.stage, target, evidence: stages.evidence, ...dutiesOutput(gate, stages.evidence) };
+  const duties = dutiesOutput(gate, pulumi.all([stages.evidence, cleanup?.finished]));
+  return { stage: config.stage, target, evidence: stages.evidence, ...duties };
 }
 
 /**

@@ -6,9 +6,13 @@ import { MigrationStage, type StageArgs } from "./stage";
  * migration was made permanent (stage land).
  */
 export class CleanupStage extends MigrationStage {
+  /** Resolves when the cleanup has finished. */
+  readonly finished: pulumi.Output<unknown>;
+
   constructor(name: string, args: StageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cleanup", "openbao-migration:components:CleanupStage", name, args.config, opts);
     this.step("cleanup-file-data");
+    this.finished = pulumi.all(this.steps.map(({ finished }) => finished));
     this.end();
   }
 }

@@ -8,6 +8,7 @@ import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/con
 import { boundPlanFile } from "../gate/approval/boundPlan";
 import { staleReadsOf } from "../gate/availability/staleReads";
 import { dutiesAfterLand } from "../gate/status/duties";
+import { readOpenTasks, taskLines } from "../gate/status/openTasks";
 import { dutyLines, staleReadsLines } from "../gate/status/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
@@ -55,20 +56,25 @@ export function outageWarning({ namespace }: MigrationConfig): { readonly warnin
 }
 
 /**
- * Returns the output with which stage land ends once `steps` have finished. A log message would scroll away,
+ * Returns the output with which the stages land and harden end once `steps` have finished. A log message would scroll away,
  * because Pulumi prints the outputs after it. The name sorts after those of the other outputs.
  */
 export function dutiesOutput(
-  { config, state }: PassedGate,
+  { config, state, kube }: PassedGate,
   steps: pulumi.Output<unknown>,
 ): { readonly whatYouMustDo?: pulumi.Output<string[]> } {
-  if (config.stage !== "land") return {};
+  const isLand = config.stage === "land";
+  // The `stage` command prints the tasks itself. Its update would fail if they differed from those of its saved plan.
+  const hasTasks = reaches(config.stage, "land") && boundPlanFile() === undefined;
+  if (!isLand && !hasTasks) return {};
   const place = { stack: pulumi.getStack(), namespace: config.namespace };
-  const lines = [
-    ...dutyLines(dutiesAfterLand(state, config), place),
-    ...staleReadsLines(staleReadsOf(state, config, true), place),
+  const lines = async (): Promise<string[]> => [
+    ...(isLand ? dutyLines(dutiesAfterLand(state, config), place) : []),
+    ...(hasTasks ? taskLines(await readOpenTasks(config, { kube }), place) : []),
+    ...(isLand ? staleReadsLines(staleReadsOf(state, config, true), place) : []),
   ];
-  return { whatYouMustDo: steps.apply(() => lines) };
+  // The result of a step can be a secret of the stack. The lines do not depend on it, and must not become one.
+  return { whatYouMustDo: pulumi.unsecret(steps.apply(lines)) };
 }
 
 /**

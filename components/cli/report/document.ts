@@ -14,6 +14,14 @@ export interface ReportTable {
   readonly long?: boolean;
 }
 
+/** A paragraph, or lines to copy. */
+export type ReportBlock = string | { readonly code: readonly string[] };
+
+export interface ReportList {
+  readonly title: string;
+  readonly items: readonly (readonly ReportBlock[])[];
+}
+
 export interface ReportDocument {
   readonly title: string;
   /** The overall result in a few words, such as "complete". */
@@ -21,15 +29,30 @@ export interface ReportDocument {
   readonly isGood: boolean;
   /** The key figures at the top of the HTML page, each as a value and its label. */
   readonly tiles: readonly (readonly [value: string, what: string])[];
+  /** A numbered list above the tables. */
+  readonly list?: ReportList;
   readonly tables: readonly ReportTable[];
   /** The sentence below the last table: how many entries were compared, and how many were lost. */
   readonly lastLine?: string;
 }
 
 /** Renders the report as GitHub-flavoured Markdown. */
-export function renderMarkdown({ title, verdict, tables, lastLine }: ReportDocument): string {
+export function renderMarkdown({ title, verdict, list, tables, lastLine }: ReportDocument): string {
+  const sections = [...(list === undefined ? [] : [markdownList(list)]), ...tables.map(markdownSection)];
   const ending = lastLine === undefined ? [] : [escapeMarkdown(lastLine)];
-  return `${[`# ${escapeMarkdown(title)}`, `**Verdict: ${escapeMarkdown(verdict.toUpperCase())}**`, ...tables.map(markdownSection), ...ending].join("\n\n")}\n`;
+  return `${[`# ${escapeMarkdown(title)}`, `**Verdict: ${escapeMarkdown(verdict.toUpperCase())}**`, ...sections, ...ending].join("\n\n")}\n`;
+}
+
+/** Code is indented and not fenced, so that no text can end its block. */
+function markdownList({ title, items }: ReportList): string {
+  const blocks = items.flatMap((item, index) =>
+    item.map((block, at) =>
+      typeof block === "string"
+        ? `${at === 0 ? `**${index + 1}.** ` : ""}${escapeMarkdown(block)}`
+        : block.code.join("\n").replace(/^/gm, "    "),
+    ),
+  );
+  return [`## ${title}`, ...blocks].join("\n\n");
 }
 
 function markdownSection(table: ReportTable): string {
@@ -70,6 +93,8 @@ section { padding: 18px 20px; margin-top: 16px; }
 .tiles > div { padding: 14px 16px; display: flex; flex-direction: column; }
 .tiles dd { margin: 0; font-size: 24px; font-weight: 650; } .tiles dt { color: var(--soft); font-size: 13px; }
 .scroll { overflow-x: auto; }
+ol { margin: 0; padding-left: 24px; } li > p:first-child { color: var(--ink); }
+pre { margin: 0 0 10px; padding: 8px 12px; background: var(--page); border-radius: 6px; font-size: 13px; overflow-x: auto; }
 table { border-collapse: collapse; width: 100%; font-size: 14px; }
 th { text-align: left; color: var(--soft); font-weight: 600; font-size: 13px; }
 th, td { padding: 6px 14px 6px 0; border-bottom: 1px solid var(--line); vertical-align: top; }
@@ -87,7 +112,7 @@ details[open] summary { margin-bottom: 8px; }
  * @param charts additional HTML and CSS from the caller; the HTML is inserted after the first table
  */
 export function renderHtml(
-  { title, verdict, isGood, tiles, tables, lastLine }: ReportDocument,
+  { title, verdict, isGood, tiles, list, tables, lastLine }: ReportDocument,
   charts = { html: "", style: "" },
 ): string {
   const figures = tiles.map(
@@ -102,6 +127,7 @@ export function renderHtml(
     `<title>${escapeHtml(`${title}: ${verdict}`)}</title><style>${STYLE}${charts.style}</style></head><body><main>`,
     `<header><h1>${escapeHtml(title)}</h1><p class="verdict ${isGood ? "passed" : "failed-run"}">${escapeHtml(verdict)}</p></header>`,
     `<dl class="tiles">${figures.join("")}</dl>`,
+    ...(list === undefined ? [] : [htmlList(list)]),
     ...tables.slice(0, 1).map(table),
     charts.html,
     ...tables.slice(1).map(table),
@@ -122,6 +148,15 @@ export function escapeHtml(value: string): string {
       .replace(/"/g, "&quot;")
       .replace(/'/g, "&#39;")
   );
+}
+
+function htmlList({ title, items }: ReportList): string {
+  const html = (block: ReportBlock): string =>
+    typeof block === "string"
+      ? `<p>${escapeHtml(block)}</p>`
+      : `<pre>${escapeHtml(block.code.join("\n"))}</pre>`;
+  const list = items.map((item) => `<li>${item.map(html).join("")}</li>`).join("\n");
+  return `<section><h2>${escapeHtml(title)}</h2><ol>${list}</ol></section>`;
 }
 
 function table({ title, about, head, rows, numbers = [], long }: ReportTable): string {

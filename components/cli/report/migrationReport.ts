@@ -7,6 +7,8 @@ import { migrationMethod } from "../../config/migrationMethod";
 import { programVersion } from "../../config/programVersion";
 import { availabilitySentences } from "../../gate/availability/availability";
 import { DUTIES_TITLE } from "../../gate/status/duties";
+import { TASKS_TITLE, type OpenTask } from "../../gate/status/openTasks";
+import type { RemedyPart } from "../../config/remedy";
 import { placeOf, type Status } from "../../gate/status/status";
 import { targetLine } from "../../gate/status/statusText";
 import type { CacheSetting } from "../../openbao/config/cacheSetting";
@@ -24,7 +26,7 @@ import {
   notComparedSentence,
 } from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
-import type { ReportDocument, ReportTable } from "./document";
+import type { ReportBlock, ReportDocument, ReportTable } from "./document";
 import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison";
 import { findOutages, type Outage, NOT_RECORDED } from "./outages";
 import { countDiscarded, findRollbacks, type Rollback } from "./rollbacks";
@@ -46,6 +48,8 @@ export interface MigrationData {
   /** All journal entries, including those from before a rollback. */
   readonly history: readonly JournalEntry[];
   readonly leftovers: readonly Leftover[];
+  /** What is still to do after stage land. @default nothing */
+  readonly tasks?: readonly OpenTask[];
   /** What the server config says about the cache. @default "not-set" */
   readonly cache?: CacheSetting;
 }
@@ -100,6 +104,7 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
           ]
         : [[rollback.mode, "mode of the rollback"], ...outageTiles(outages), ...dataTiles(rollback, history)],
     lastLine: lastComparisonLine(history),
+    ...taskList(data),
     tables: [
       ...dutyTables(status),
       ...differenceTables(data),
@@ -203,6 +208,14 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
       },
     ],
   };
+}
+
+function taskList({ status, tasks = [] }: MigrationData): Pick<ReportDocument, "list"> {
+  const place = placeOf(status, status);
+  const block = (part: RemedyPart): ReportBlock =>
+    typeof part === "string" ? part : { code: "tool" in part ? [commandLine(part, place)] : part.snippet };
+  const items = tasks.map(({ text, fix }) => [text, ...fix.map(block)]);
+  return items.length === 0 ? {} : { list: { title: TASKS_TITLE, items } };
 }
 
 function dutyTables(status: Status): ReportTable[] {

@@ -6,6 +6,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { collectionPath } from "../../cluster/paths";
 import { withLiveAccess, located } from "../../gate/read/liveAccess";
+import { readOpenTasks } from "../../gate/status/openTasks";
 import { targetLine } from "../../gate/status/statusText";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
 import { serverConfig } from "../../server/renderedConfig";
@@ -59,6 +60,7 @@ export async function writeReport(folder: string, stack: string, out: string): P
       status,
       config,
       history,
+      tasks: await readOpenTasks(target, access),
       cache: await serverConfig({ kube, input: target }).then(cacheSetting, () => "not-set" as const),
       leftovers: other === undefined ? await readLeftovers(kube, config.namespace) : SHARED_LEFTOVERS,
     });

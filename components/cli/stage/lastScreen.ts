@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { own } from "../../config/commands";
 import type { JournalEntry } from "../../cluster/journal";
 import { awaitedMerge } from "../../gate/status/advice";
+import { taskLines, type OpenTask } from "../../gate/status/openTasks";
 import { placeOf, type Status } from "../../gate/status/status";
 import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText";
 import { type Paint } from "../../text/prose";
@@ -15,13 +16,15 @@ interface EndedRun {
   readonly afterUpdate: boolean;
   /** True if the screen shows what a step is waiting for. */
   readonly isWaiting: boolean;
+  /** What is still to do after stage land. @default nothing */
+  readonly tasks?: readonly OpenTask[];
 }
 
 /** @param history all journal entries, or undefined if they cannot be read */
 export function lastScreen(
   status: Status,
   history: readonly JournalEntry[] | undefined,
-  { name, afterUpdate, isWaiting }: EndedRun,
+  { name, afterUpdate, isWaiting, tasks = [] }: EndedRun,
   paint: Paint,
 ): string[] {
   const { diagnosis, wayBack, duties } = status;
@@ -41,6 +44,9 @@ export function lastScreen(
     "",
     ...statusLines(showsDuties ? rest : status, paint, !hasReported),
     ...runEnding(history, afterUpdate),
-    ...(showsDuties ? ["", ...dutyLines(duties, place), ...staleReadsLines(staleReads, place)] : []),
+    ...(showsDuties ? ["", ...dutyLines(duties, place)] : []),
+    // A status has no duties if it may be that of another cluster.
+    ...(duties !== undefined && diagnosis.served === true ? taskLines(tasks, place) : []),
+    ...(showsDuties ? staleReadsLines(staleReads, place) : []),
   ];
 }

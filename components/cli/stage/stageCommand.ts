@@ -6,6 +6,7 @@ import { VERBOSE } from "../../gate/report";
 import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { isRolledBack } from "../../run/rollbackState";
+import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks";
 import { lastScreen } from "./lastScreen";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
@@ -148,15 +149,16 @@ export function createStageIo(
     },
     showStatus: (afterUpdate) =>
       showFailureOnly(async () => {
-        const [status, history] = await Promise.all([
+        const [status, history, tasks] = await Promise.all([
           liveStatus(folder, stack, afterUpdate),
           liveHistory(folder, stack),
+          afterUpdate ? liveTasks(folder, stack) : [],
         ]);
         show(
           lastScreen(
             status,
             history,
-            { name, afterUpdate, isWaiting: progress?.isWaiting === true },
+            { name, afterUpdate, isWaiting: progress?.isWaiting === true, tasks },
             paint,
           ).join("\n"),
         );
@@ -244,6 +246,11 @@ function liveHistory(folder: string, stack: string): Promise<readonly JournalEnt
       ? undefined
       : await readJournalOf(kube, await located(config, { kube })).catch(() => undefined),
   );
+}
+
+function liveTasks(folder: string, stack: string): Promise<OpenTask[]> {
+  const config = stackConfig(folder, stack);
+  return withLiveAccess(config, async (access) => readOpenTasks(await located(config, access), access));
 }
 
 /**

@@ -362,7 +362,10 @@ type Part = Exclude<keyof ClusterState, "takenAt" | "method" | "replicas" | "too
 /** Parts of the cluster state that are still being read. */
 export type Pending<K extends Part> = { readonly [P in K]: Promise<ClusterState[P]> };
 
-export function readerWith(config: MigrationConfig, access: ClusterAccess): Reader {
+/** The part of the access that reads only Kubernetes. */
+export type ReadAccess = Omit<ClusterAccess, keyof ServerClients>;
+
+export function readerWith(config: MigrationConfig, access: ReadAccess): Reader {
   const timeoutMs = access.groupTimeoutMs ?? config.readTimeoutSeconds * 1000;
   const { kube } = access;
   return {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../cluster/fields";
 import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -22,6 +23,8 @@ export interface SyncOwner {
   readonly ignoresSyncPolicy: boolean;
   /** True if this owner leaves `automated.enabled: false` in place, because its manifest does not have that field. */
   readonly keepsDisabledSync: boolean;
+  /** True if this owner has exactly the rule that `remedy` asks for. */
+  readonly hasOurRule: boolean;
   /** How to make it ignore the sync policy. */
   readonly remedy: Remedy;
 }
@@ -120,6 +123,7 @@ async function ownerSet(kube: KubeReader, setName: string, application: KubeObje
     name,
     ignoresSyncPolicy: rules.some((one) => coversSyncPolicy(one, application)) || !updates,
     keepsDisabledSync: false,
+    hasOurRule: rules.some((one) => isDeepStrictEqual(one, rule)),
     remedy: addToManifest(name, { ignoreApplicationDifferences: [rule] }),
   };
 }
@@ -150,6 +154,7 @@ function ownerApplication(parent: KubeObject, application: KubeObject): SyncOwne
     ignoresSyncPolicy: !hasAutoSync(parent) || ignores,
     keepsDisabledSync:
       !replaces && booleanAt(application, "spec", "syncPolicy", "automated", "enabled") !== true,
+    hasOurRule: listAt(parent, "spec", "ignoreDifferences").some((one) => isDeepStrictEqual(one, rule)),
     remedy: addToManifest(name, { ignoreDifferences: [rule], syncPolicy: { syncOptions: [respect] } }),
   };
 }

@@ -154,7 +154,7 @@ function labelFix({ ruleSelector }: RuleSelection): RemedyPart[] {
   if (wanted.length === 0) return ["Set the config key alerts.labels to labels that this selector accepts."];
   const keys = wanted.map(([key, value]) => [`alerts.labels[${JSON.stringify(key)}]`, value]);
   return [
-    "Give the alerts the labels that it selects:",
+    "Give the alerts the labels that Prometheus selects:",
     setConfig(Object.fromEntries(keys) as Record<string, string>),
   ];
 }

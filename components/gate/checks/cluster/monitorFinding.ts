@@ -9,6 +9,7 @@ import { endpointsKey, type MonitorView } from "../../read/monitoring/monitorVie
 import type { MonitoringView } from "../../read/monitoring/readMonitoring";
 
 export const MONITORING_PAGE = "day-after.md#monitoring";
+const SWITCH = "serverTelemetry.serviceMonitor.enabled";
 
 export interface MonitorFinding {
   /** A clause that names the monitor. */
@@ -30,11 +31,11 @@ export function unscrapedServers(
   return {
     found: `on Raft, ${kind} ${place}${name} scrapes only ${monitor.isOfChart ? "the active server" : "some of the servers"}, so no alert fires for ${monitor.isOfChart ? "a" : "every"} sealed server`,
     fix: [
-      `Add this copy of it to your manifests, or apply it with kubectl. It selects every server, and you can add it at any time:`,
+      "Add this copy of it to your manifests, or apply it with kubectl. It selects every server, and you can add it at any time:",
       snippetOf(stringify(copyForAll(monitor, usesToken), { version: "1.1", lineWidth: 0 })),
       usesToken
         ? `With a token, a sealed server refuses the scrape, and a standby answers with the active server's metrics. So the copy keeps only one metric, and your alert for a sealed server must be up{job="${job}"} == 0. Keep the original for the other metrics.`
-        : `Its metrics have the label job="${job}". Remove the original after stage land, or the active server is counted twice.`,
+        : `Its metrics have the label job="${job}". After stage land, ${monitor.isOfChart ? `turn the original off (Helm value ${SWITCH})` : "remove the original"}, or a server is counted twice.`,
       `See ${docsPath(MONITORING_PAGE)}.`,
     ],
   };

@@ -31,17 +31,6 @@ type Source = VolumeUser["source"];
 export const SNAPSHOTS_PAGE = "day-after.md#scheduled-snapshots";
 export const AUDIT_PAGE = "day-after.md#the-audit-logs-of-all-servers";
 
-/** Returns what remains to be done after stage land, as one piece of advice for each finding. */
-export function volumeAdvice(
-  view: VolumeUsersView,
-  config: MigrationConfig,
-): { readonly text: string; readonly commands: readonly Command[] }[] {
-  return volumeFindings(view, config).map(({ found, fix, commands }) => ({
-    text: `${found}. ${fix}`,
-    commands,
-  }));
-}
-
 export function volumeFindings({ users }: VolumeUsersView, config: MigrationConfig): VolumeFinding[] {
   const findings = users.flatMap(({ volume, servers, source }) => {
     const missing = ordinalsUpTo(config.replicas).filter((ordinal) => !servers.includes(ordinal));

@@ -1,4 +1,5 @@
-// Finds the workloads that unseal or initialise the server, in every namespace that the user may read.
+// Finds the workloads that unseal or initialise the server, in every namespace that the user may read. The same search
+// shows whether any of them takes snapshots.
 import { at, labelsAt, nameOf, textAt } from "../../../cluster/fields";
 import { itemsOf, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
@@ -10,7 +11,8 @@ import { mapObserved, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
 import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./listWorkloads";
 import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts";
-import { initialises, unseals } from "./scriptActions";
+import { takesSnapshot } from "./readJobs";
+import { initialises, savesSnapshots, unseals } from "./scriptActions";
 import { targetOf, type Target } from "./scriptTargets";
 import { serverNames, type ServerNames } from "./serverNames";
 
@@ -26,6 +28,8 @@ export interface UnsealerView extends Omit<Workload, "template"> {
 
 export interface UnsealersView {
   readonly found: readonly UnsealerView[];
+  /** True if a CronJob, a running workload or the hook of a backup tool takes Raft snapshots of the server. */
+  readonly schedulesSnapshots: boolean;
   /** What could not be searched, such as "CronJobs". */
   readonly unread: readonly string[];
   /** True if a read failed for another reason than a missing permission, so that the next run may find more. */
@@ -64,9 +68,10 @@ export function readUnsealers(
     ]);
     const dataFor = dataReader(names, hooks, tryRead);
     const all = listWorkloads([{ kind: "StatefulSet", namespace, object: server }, ...objects, ...hooks]);
-    const found = await Promise.all(all.map((one) => examine(one, names, dataFor(one))));
+    const results = await Promise.all(all.map((one) => examine(one, names, dataFor(one))));
     return {
-      found: found.flat(),
+      found: results.flatMap(({ found }) => found),
+      schedulesSnapshots: results.some((one) => one.schedulesSnapshots),
       unread: [...failed.keys()].sort(),
       isIncomplete: [...failed.values()].some(({ failure }) => failure !== "forbidden"),
       jobsUnread: failed.get("Jobs") ?? failed.get("CronJobs"),
@@ -78,15 +83,22 @@ async function examine(
   { template, ...workload }: Workload,
   names: ServerNames,
   read: ReadData,
-): Promise<UnsealerView[]> {
+): Promise<Pick<UnsealersView, "found" | "schedulesSnapshots">> {
   const { kind, namespace, name } = workload;
   const isServer = kind === "StatefulSet" && namespace === names.namespace && name === names.release;
   const wasOneOff = kind === "Pod" && workload.state === "finished" && workload.hookOf === undefined;
   const found: UnsealerView[] = [];
+  const repeats = workload.state === "active" && kind !== "Job";
+  // K8up and Velero take the command of a backup from an annotation of the pod. Velero's is a JSON list.
+  const annotations = Object.values(labelsAt(template, "metadata", "annotations"));
+  let schedulesSnapshots = isServer && annotations.some((text) => takesSnapshot(text.replace(/[",]/g, " ")));
   for (const script of await readScripts(at(template, "spec"), read)) {
     const actions = { unseals: !wasOneOff && unseals(script), initialises: initialises(script) };
-    if (!actions.unseals && !actions.initialises) continue;
+    const saves = repeats && savesSnapshots(script);
+    if (!actions.unseals && !actions.initialises && !saves) continue;
     const target = targetOf(script, await readVariables(script.container, read), namespace, names);
+    if (saves && target.kind !== "other-server") schedulesSnapshots = true;
+    if (!actions.unseals && !actions.initialises) continue;
     found.push({
       ...workload,
       ...actions,
@@ -96,7 +108,7 @@ async function examine(
       podLabels: labelsAt(template, "metadata", "labels"),
     });
   }
-  return found;
+  return { found, schedulesSnapshots };
 }
 
 async function readObjects(namespace: string, tryRead: TryRead): Promise<Listed[]> {

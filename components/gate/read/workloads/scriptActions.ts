@@ -1,4 +1,5 @@
-// Recognises from a container's image and script whether it unseals or initialises OpenBao.
+// Recognises from a container's image and script whether it unseals or initialises OpenBao, or takes snapshots.
+import { takesSnapshot } from "./readJobs";
 
 /** What a container runs. The text may contain a key, so it must not be kept or printed. */
 export interface Script {
@@ -29,6 +30,14 @@ export function initialises(script: Script): boolean {
     /\b(?:secret|recovery)_shares\b|\bsys\.initialize\(|\bunseal\b.*\s--init\b(?!=false)/.test(text) ||
     /^\S*\/vault-init(?=\s|$)/.test(text) ||
     commands.some((one) => /^operator\s+init\b|\bsys\/init\b/.test(one) && !onlyAsks(one))
+  );
+}
+
+/** Returns true for a script that saves a Raft snapshot, or for a ready-made agent such as the chart's. */
+export function savesSnapshots({ image, text }: Script): boolean {
+  return (
+    (/(?:snapshot|backup)-agent$/.test(imageName(image)) && /bao|vault|raft/.test(image)) ||
+    takesSnapshot(withoutMessages(text))
   );
 }
 

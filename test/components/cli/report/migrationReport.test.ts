@@ -3,6 +3,8 @@ import { renderHtml, renderMarkdown } from "../../../../components/cli/report/do
 import { buildMigrationReport } from "../../../../components/cli/report/migrationReport";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { readJournal } from "../../../../components/cluster/journal";
+import { readOpenTasks } from "../../../../components/gate/status/openTasks";
+import { withChartMonitor } from "../../../support/fixtures/monitors";
 import { programVersion } from "../../../../components/config/programVersion";
 import {
   configOf,
@@ -27,7 +29,14 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown> = 
     await readStatus(config, fixture.access, "prod"),
     await readJournal(fixture.kube, "openbao"),
   ];
-  const report = buildMigrationReport({ status, config, history, leftovers: [{ kind: "Secret", count: 2 }] });
+  const tasks = await readOpenTasks(config, fixture.access);
+  const report = buildMigrationReport({
+    status,
+    config,
+    history,
+    tasks,
+    leftovers: [{ kind: "Secret", count: 2 }],
+  });
   return { ...report, markdown: renderMarkdown(report), html: renderHtml(report) };
 }
 
@@ -44,6 +53,19 @@ describe("the report of a migration", () => {
       "| npm run unseal -- prod |",
     ])
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
+  });
+
+  it("lists the open tasks with their whole fix, in which the user's text cannot end the block of code", async () => {
+    const endpoint = { relabelings: [{ replacement: "</pre><script>\n```\n# a" }] };
+    const { markdown, html } = await reportOf(withChartMonitor(landed(), { storage: "raft", endpoint }));
+    assert.match(markdown, /## Still to do\n\n\*\*1\.\*\* Schedule Raft snapshots/);
+    assert.match(markdown, /\n\n {4}apiVersion: monitoring\S+\n {4}kind: ServiceMonitor\n/);
+    assert.doesNotMatch(markdown, /^ {0,3}(```|# a)/m);
+    assert.match(html, /<pre>apiVersion: [^<]+openbao-all-servers[^<]+&lt;script&gt;[^<]+<\/pre>/);
+  });
+
+  it("has no list of tasks before stage land", async () => {
+    assert.doesNotMatch((await reportOf(withJournal(raftFixture(), UNTIL_UNSEAL))).markdown, /Still to do/);
   });
 
   it("lists the mounts that behave differently on Raft, and escapes their names in HTML", async () => {

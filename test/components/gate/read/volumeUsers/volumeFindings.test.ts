@@ -5,7 +5,7 @@ import { KubeError } from "../../../../../components/cluster/kubeClient";
 import { commandLine, type Command } from "../../../../../components/config/commands";
 import { readerWith } from "../../../../../components/gate/read/clusterState";
 import { readVolumeUsers } from "../../../../../components/gate/read/volumeUsers/readVolumeUsers";
-import { volumeAdvice } from "../../../../../components/gate/read/volumeUsers/volumeFindings";
+import { volumeFindings } from "../../../../../components/gate/read/volumeUsers/volumeFindings";
 import type { Advice } from "../../../../../components/gate/status/advice";
 import {
   BATCH,
@@ -35,7 +35,8 @@ function viewOf(fixture: GateFixture, replicas = 3): ReturnType<typeof readVolum
 }
 
 async function adviceFor(objects: Readonly<Record<string, object>>, replicas = 3): Promise<Advice[]> {
-  return volumeAdvice(await viewOf(clusterWith(objects), replicas), configOf({ replicas }));
+  const findings = volumeFindings(await viewOf(clusterWith(objects), replicas), configOf({ replicas }));
+  return findings.map(({ found, fix, commands }) => ({ text: `${found}. ${fix}`, commands }));
 }
 
 function mounting(claims: readonly string[], command = "cat /logs/audit.log", more: object = {}): object {

@@ -1,0 +1,103 @@
+// Lists what the user still has to do once after stage land. Each task follows from the cluster, and so disappears when
+// it is done. The last screen, the stack's outputs and the report all take the list from here.
+import { docsPath, own, type Place } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import { remedyLines, type RemedyPart } from "../../config/remedy";
+import { prose } from "../../text/prose";
+import { clean } from "../../text/text";
+import { unscrapedServers } from "../checks/cluster/monitorFinding";
+import { readerWith, type ReadAccess } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { volumeFindings } from "../read/volumeUsers/volumeFindings";
+import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts";
+
+export const TASKS_TITLE = "Still to do";
+
+export interface OpenTask {
+  /** Whole sentences that say what is left. */
+  readonly text: string;
+  /** The commands, the manifest or the page of the manual. It can be empty if the text names the page. */
+  readonly fix: readonly RemedyPart[];
+}
+
+/**
+ * Returns no task before stage land has made the migration permanent. Never throws.
+ * @param config the config with the release's actual names
+ */
+export async function readOpenTasks(config: MigrationConfig, access: ReadAccess): Promise<OpenTask[]> {
+  const facts = await readTaskFacts(readerWith(config, access));
+  return facts === undefined ? [] : openTasks(facts, config);
+}
+
+/** The tasks that protect the servers come first. */
+function openTasks(facts: TaskFacts, config: MigrationConfig): OpenTask[] {
+  return [
+    ...scheduleSnapshots(facts),
+    ...scrapeAllServers(facts, config),
+    ...volumeFindings(facts.volumeUsers, config).map(({ found, fix, commands }) => ({
+      text: `${found.charAt(0).toUpperCase()}${found.slice(1)}.`,
+      fix: [fix, ...commands],
+    })),
+    ...removeIgnoreRules(facts),
+    ...removeKeyCopies(facts, config),
+    ...unreadParts(facts),
+  ];
+}
+
+function scheduleSnapshots({ workloads }: TaskFacts): OpenTask[] {
+  if (!workloads.known || workloads.value.schedulesSnapshots) return [];
+  const text = `Schedule Raft snapshots, because nothing that takes them was found in the cluster: ${docsPath("day-after.md#scheduled-snapshots")}`;
+  return [{ text, fix: [] }];
+}
+
+function scrapeAllServers({ monitoring }: TaskFacts, config: MigrationConfig): OpenTask[] {
+  const view = valueOr(monitoring, undefined);
+  const finding = view && unscrapedServers(view, config);
+  return finding === undefined ? [] : [{ text: `Add a monitor: ${finding.found}.`, fix: finding.fix }];
+}
+
+function removeIgnoreRules({ syncOwners }: TaskFacts): OpenTask[] {
+  return valueOr(syncOwners, [])
+    .filter(({ hasOurRule }) => hasOurRule)
+    .map(({ name }) => ({
+      text: `Remove the rule that you added to ${name} for the migration, or a change of the sync policy will not reach OpenBao's Application: ${docsPath("delivery.md#applicationsets-and-parent-applications")}`,
+      fix: [],
+    }));
+}
+
+/** The name of a copy ends with a fingerprint of the keys, which the report must not contain. */
+function removeKeyCopies({ keyCopies }: TaskFacts, { keySecret }: MigrationConfig): OpenTask[] {
+  const count = valueOr(keyCopies, 0);
+  if (count === 0) return [];
+  const copies = count === 1 ? "the copy" : `the ${count} copies`;
+  const text = `Delete ${copies} of Secret ${keySecret.name} once your keys are safe elsewhere: ${docsPath("day-after.md#the-copy-of-the-keys")}`;
+  return [{ text, fix: [] }];
+}
+
+/** A part that could not be read must not look like a task that is done. */
+function unreadParts({ monitoring, workloads, syncOwners, keyCopies }: TaskFacts): OpenTask[] {
+  const parts = [monitoring, workloads, valueOr(workloads, undefined)?.jobsUnread, syncOwners, keyCopies];
+  const reasons = new Set(parts.flatMap((one) => (one?.known === false ? one.why : [])));
+  if (reasons.size === 0) return [];
+  const text = `This list may be incomplete, because a read has failed (${[...reasons].join("; ")}). Check what ${docsPath("day-after.md#what-is-still-to-do")} lists.`;
+  return [{ text, fix: [] }];
+}
+
+/** A longer fix would push the other tasks off the screen. */
+const MAX_FIX_LENGTH = 320;
+
+/** Formats the tasks for a terminal. For a long fix, it refers to the report. */
+export function taskLines(tasks: readonly OpenTask[], place: Place): string[] {
+  if (tasks.length === 0) return [];
+  const isLong = ({ fix }: OpenTask): boolean => remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
+  const wrapped = (text: string): string[] => prose(clean(text, 1000), "  ");
+  const lines = tasks.flatMap((task) => {
+    const [first = "", ...rest] = wrapped(isLong(task) ? `${task.text} The report has the fix.` : task.text);
+    return [`-${first.slice(1)}`, ...rest, ...(isLong(task) ? [] : remedyLines(task.fix, place, wrapped))];
+  });
+  const again = remedyLines(
+    ["This writes the report, with the tasks that are left by then:", own("report")],
+    place,
+  );
+  return ["", `${TASKS_TITLE}:`, ...lines, ...again];
+}
