@@ -263,7 +263,9 @@ export const configSchema = z.strictObject({
   rollback: rollbackSchema,
   cleanup: cleanupSchema
     .optional()
-    .describe("deletes the old file storage and its backup copy from the data volume, after stage land"),
+    .describe(
+      "deletes the old file storage, those of earlier attempts and their copies from the data volume, after stage land",
+    ),
   harden: hardenSchema
     .optional()
     .describe(

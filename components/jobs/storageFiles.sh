@@ -4,11 +4,11 @@
 #
 # File storage keeps the entry a/b in the file a/_b, and accepts no key with two dots in a row. So only a regular file
 # named _NAME, without ".." in its path, can be an entry. Its place decides the rest:
-# 1. In OpenBao's own places (OWN_PATH), every such file is an entry. It must be intact, and it must open. These are the
-#    only files that the cleanup deletes.
+# 1. In OpenBao's own places (OWN_PATH), every such file is an entry. It must be intact, and it must open. The cleanup
+#    deletes only these files, and the migrated entries in workflows/.
 # 2. Anywhere else, somebody may have written an entry through sys/raw. Such a file is migrated if it has the format of an
 #    entry, and does not lie in a copy of a file storage (is_copied_folder). It may still be the user's, so it is never
-#    reported as damaged or lost, and never deleted. A rollback sets it aside only if it was changed or deleted on Raft.
+#    reported as damaged or lost, and the cleanup leaves it. A rollback sets it aside only if it was changed or deleted on Raft.
 # Every other file belongs to the user, and stays where it is. Symbolic links are not followed.
 #
 # openbao/storageEntries/ownPlaces.ts has OWN_PATH for storage keys.

@@ -29,8 +29,18 @@ const SCRIPTS: readonly KilledScript[] = [
     script: () => new JobScript("wipeFresh.sh", {}, { ...THIS, ASIDE }),
     volume: () => withRaft(done(oldRaft())),
   })),
-  { name: "cleanup.sh", script: () => new JobScript("cleanup.sh"), volume: () => done(carry()) },
+  {
+    name: "cleanup.sh",
+    script: () => new JobScript("cleanup.sh"),
+    volume: () => withEarlierAttempt(done(carry())),
+  },
 ];
+
+function withEarlierAttempt(script: JobScript): JobScript {
+  for (const path of ["core/_keyring", "logical/m1/deep/_two", "logical/m1/README"])
+    script.put(`.openbao-raft-migration/rolled-back/1/file-storage/${path}`, "x");
+  return script;
+}
 
 function withRaft(script: JobScript): JobScript {
   for (const [path, text] of Object.entries({ "vault.db": "s", "raft/raft.db": "l", "node-id": "n" }))

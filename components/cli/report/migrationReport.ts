@@ -18,6 +18,7 @@ import {
   DIFFERENCES_TITLE,
   listDifferences,
 } from "../../openbao/differences/differences";
+import type { RemainingCopy } from "../../run/remainingCopies";
 import { recordedMounts } from "../../run/storeFacts";
 import {
   comparisonSentence,
@@ -50,6 +51,8 @@ export interface MigrationData {
   readonly leftovers: readonly Leftover[];
   /** What is still to do after stage land. @default nothing */
   readonly tasks?: readonly OpenTask[];
+  /** The copies of the secrets on the servers' volumes. @default none */
+  readonly copies?: readonly RemainingCopy[];
   /** What the server config says about the cache. @default "not-set" */
   readonly cache?: CacheSetting;
 }
@@ -182,18 +185,9 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
                 ],
               ]
             : []),
-          ...(rollbacks.some(({ ended, movedFiles }) => ended && movedFiles)
-            ? [
-                [
-                  "Files",
-                  "",
-                  `.openbao-raft-migration/rolled-back/ on the data volume of ${status.release}-0`,
-                  "the files that a rollback moved aside",
-                ],
-              ]
-            : []),
         ],
       },
+      ...(rollbacks.length === 0 ? [] : copyTables(data)),
       {
         title: "Journal",
         head: ["Time (UTC)", "Step", "What", "By", "Program version"],
@@ -216,6 +210,18 @@ function taskList({ status, tasks = [] }: MigrationData): Pick<ReportDocument, "
     typeof part === "string" ? part : { code: "tool" in part ? [commandLine(part, place)] : part.snippet };
   const items = tasks.map(({ text, fix }) => [text, ...fix.map(block)]);
   return items.length === 0 ? {} : { list: { title: TASKS_TITLE, items } };
+}
+
+/** The table of what is left in the cluster already has the old file storage of the present attempt. */
+function copyTables({ status, copies = [] }: MigrationData): ReportTable[] {
+  const place = placeOf(status, status);
+  const rows = copies
+    .filter(({ kind }) => kind !== "file-storage")
+    .map(({ text, commands }) => [text, commands.map((one) => commandLine(one, place)).join(" && ")]);
+  const about = "They are encrypted, but the unseal key of their time opens them.";
+  return rows.length === 0
+    ? []
+    : [{ title: "Copies of the secrets that stay behind", about, head: ["Copy", "Command"], rows }];
 }
 
 function dutyTables(status: Status): ReportTable[] {

@@ -26,7 +26,6 @@ export interface Rollback {
    * manual rollback.
    */
   readonly writes: "kept" | "discarded" | "none";
-  readonly movedFiles: boolean;
   /** How many entries were copied from Raft to file storage. */
   readonly copiedBack?: number;
   /**
@@ -58,7 +57,6 @@ export function findRollbacks(history: readonly JournalEntry[], from = 0): Rollb
     began: history[start]!,
     ended: ownEntries.find(isEnd),
     isCurrent: !rest.some(isForward) && !later.some(isEntryOf("rollback-begin", "act")),
-    movedFiles: ownEntries.some(isEntryOf("rollback-swap", "act")),
     copiedBack: swap?.observed.kept,
     discarded: ownEntries.findLast(isEntryOf("rollback-compare", "done"))?.observed.leftBehind,
   };

@@ -55,7 +55,7 @@ export function briefingOf(state: ClusterState, ofRun: MigrationConfig, goal = o
     ),
     ...(cleans
       ? [
-          `The old file storage and its copy are DELETED from claim data-${config.release}-0, because the config key cleanup is set. The Raft data on that claim is kept.`,
+          `The old file storage and its copies are DELETED from claim data-${config.release}-0, because the config key cleanup is set. The Raft data on that claim is kept.`,
         ]
       : []),
   ];

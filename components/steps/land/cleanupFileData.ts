@@ -1,10 +1,12 @@
 // Before: stage land is done, all nodes are voters, and the config names the volume that contains the old
 // file storage.
-// After: the file storage and its backup copy are removed from that volume. Raft's files are unchanged.
+// After: that file storage, those of earlier attempts and their copies are removed from that volume, and the step has
+// named what it leaves. Raft's files are unchanged.
 import { textAt } from "../../cluster/fields";
 import { isEntryOf } from "../../cluster/journal";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
+import { describeLeft, type CopyKind } from "../../run/remainingCopies";
 import { isNewerThanOldStore } from "../../run/rollbackState";
 import { verifiedByAct, type Facts, type Observation, type Step } from "../../run/step";
 import { findDataClaim } from "../../server/serverPods";
@@ -13,7 +15,18 @@ import { whyClusterIsDegraded } from "./wholeCluster";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
-    "cleanup-file-data": { file: "cleanupFileData"; facts: { claim: string; removed: number; kept: number } };
+    "cleanup-file-data": {
+      file: "cleanupFileData";
+      facts: {
+        claim: string;
+        removed: number;
+        kept: number;
+        /** The number of entries that were removed from the file storages of earlier attempts. */
+        earlier: number;
+        /** The copies that are still on the volume. Release 1.4 and earlier did not record them. */
+        left: readonly CopyKind[];
+      };
+    };
   }
 }
 
@@ -71,7 +84,7 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
       if (isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), await ctx.journal.entries())) {
         ctx.log("the volume was replaced after the cutover, so there is no old file storage to remove");
         await removeOwnJob(ctx, JOB);
-        return { removed: 0, kept: 0 };
+        return { removed: 0, kept: 0, left: [] };
       }
     }
     throwUnlessSucceeded(result, {
@@ -84,7 +97,9 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
       27: MISSING_TOOL,
     });
     await removeOwnJob(ctx, JOB);
-    return result.facts;
+    const facts: Facts<"cleanup-file-data"> = result.facts;
+    if (facts.left !== undefined && facts.left.length > 0) ctx.log(describeLeft(facts.left));
+    return facts;
   },
 
   verify: verifiedByAct,

@@ -52,6 +52,8 @@ declare module "../../cluster/stepFacts" {
         restartedPods: PodIdentities;
         /** Whether the Services routed to the first follower while it was sealed. */
         sealedFollower: SealedFollower;
+        /** The claim on which the Raft store of an earlier start was set aside. */
+        setAsideOn: string;
       };
     };
   }

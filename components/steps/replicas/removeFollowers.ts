@@ -14,7 +14,7 @@ import { memberHealth, removePeer } from "../../openbao/raftVotes";
 import { deliveryOf } from "../../release/deliveryOf";
 import { hasResumed } from "../../release/pause/pauseRecord";
 import { timeName, VOLUME_FULL } from "../../run/setAside";
-import type { StepContext } from "../../run/step";
+import type { Facts, StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { serverPods, waitUntilGone, findDataClaim } from "../../server/serverPods";
 import { readServerState, podNames } from "../../server/serverState";
@@ -158,7 +158,9 @@ export async function clearVolume(ctx: StepContext, ordinal: number): Promise<vo
   ctx.log(
     `${pod} has run before, but is not a member of the Raft cluster. Its old Raft files are moved to a separate folder on its volume`,
   );
-  await setFollowerAside(ctx, ordinal, timeName(new Date().toISOString()));
+  const { moved } = await setFollowerAside(ctx, ordinal, timeName(new Date().toISOString()));
+  const observed: Facts<"follower-1"> = { setAsideOn: `data-${pod}` };
+  if (moved !== 0) await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
 }
 
 /** Runs the Job that moves the Raft files of a stopped follower into the folder `aside` on its volume. */

@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
 import { needs } from "../../support/needs";
 
 const NO_BAO = "exit 1";
+const KEEP = ".openbao-raft-migration";
+const ASIDE = `${KEEP}/rolled-back/20261124T090000Z`;
 
 needs("Linux").describe("cleanup.sh", () => {
   let carry: JobScript;
@@ -56,6 +58,66 @@ needs("Linux").describe("cleanup.sh", () => {
       const { result } = script.succeeds(NO_BAO, {}, { fakes });
       assert.deepEqual([result["removed"], result["kept"]], [6, 1]);
       assert.deepEqual([script.has(same), script.has(changed)], [false, true]);
+    });
+
+  it("removes the file storage of an earlier attempt, but neither the user's files in it nor a Raft store", () => {
+    const old = `${ASIDE}/file-storage`;
+    const ours = ["core/_keyring", "core/_migration", "logical/m1/deep/_two", "sys/policy/_default"];
+    const users = [
+      "logical/m1/README",
+      "logical/m1/README\nx/mine",
+      "core/_keyring.bak",
+      "backups/core/_keyring",
+    ];
+    carry.succeeds(COPYING_BAO);
+    for (const path of [...ours, ...users]) script.put(`${old}/${path}`, "x");
+    script.put(`${old}/logical/m1/README\nx/_entry`, "x");
+    script.put(`${ASIDE}/vault.db`, "discarded writes");
+    const { result } = script.succeeds(NO_BAO);
+    assert.deepEqual(result["left"], ["rolled-back", "rolled-back-files"]);
+    assert.deepEqual(
+      [...ours, ...users].filter((path) => script.has(`${old}/${path}`)),
+      users,
+    );
+    assert.equal(script.read(`${ASIDE}/vault.db`), "discarded writes");
+  });
+
+  it("leaves nothing of an earlier file storage, a repair, an unfinished rollback or OpenBao's workflows", () => {
+    script.put("workflows/team/_join", '{"Value":"eA=="}');
+    carry.succeeds(COPYING_BAO);
+    const folders = [
+      `${ASIDE}/file-storage`,
+      ...["damaged", "outgoing", "file-tables"].map((name) => `${KEEP}/${name}`),
+    ];
+    for (const folder of folders) script.put(`${folder}/logical/m1/deep/_two`, "x");
+    assert.deepEqual(script.succeeds(NO_BAO).result, { removed: 6, kept: 0, earlier: 1, left: [] });
+    assert.deepEqual(
+      [...folders, "workflows"].filter((path) => script.has(path)),
+      [],
+    );
+  });
+
+  it("does not follow a link out of the folder of a rollback", () => {
+    carry.succeeds(COPYING_BAO);
+    script.put("mine/core/_keyring", "copy");
+    script.put(`${ASIDE}/node-id`, "x");
+    symlinkSync(join(script.data, "mine"), join(script.data, ASIDE, "file-storage"));
+    script.succeeds(NO_BAO);
+    assert.equal(script.has("mine/core/_keyring"), true);
+  });
+
+  for (const [kind, path] of Object.entries({
+    "changed-entries": "logical/m1/_added",
+    "damaged-entries": ".damaged-abc/_one",
+    superseded: `${KEEP}/superseded/abc/vault.db`,
+    "unknown-stores": `${KEEP}/unknown-stores/abc/raft/raft.db`,
+    "old-raft": `${KEEP}/old-raft/vault.db`,
+    "rolled-back-files": `${ASIDE}/deleted-on-raft/custom/_key`,
+  }))
+    it(`keeps ${path}, and reports it as ${kind}`, () => {
+      carry.succeeds(COPYING_BAO);
+      script.put(path, "x");
+      assert.deepEqual([script.succeeds(NO_BAO).result["left"], script.has(path)], [[kind], true]);
     });
 
   it("completes a cleanup that was killed halfway", () => {

@@ -189,7 +189,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
         [run(KEY_PROOF, CARRY)["copied"], listed("carried.manifest")],
         [entries.length, entries],
       );
-      assert.deepEqual(run(CLEANUP), { removed: OWN.length, kept: 0 });
+      assert.deepEqual(run(CLEANUP), { removed: OWN.length, kept: 0, earlier: 0, left: ["outside-entries"] });
       assert.deepEqual(usersFiles(), before);
     });
 

@@ -6,8 +6,10 @@ import { readJournal } from "../../../../components/cluster/journal";
 import { readOpenTasks } from "../../../../components/gate/status/openTasks";
 import { withChartMonitor } from "../../../support/fixtures/monitors";
 import { programVersion } from "../../../../components/config/programVersion";
+import { readRemainingCopies } from "../../../../components/gate/read/storage/readRemainingCopies";
 import {
   configOf,
+  NS,
   raftFixture,
   standaloneFixture,
   type GateFixture,
@@ -35,6 +37,7 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown> = 
     config,
     history,
     tasks,
+    copies: await readRemainingCopies(fixture.kube, config, history),
     leftovers: [{ kind: "Secret", count: 2 }],
   });
   return { ...report, markdown: renderMarkdown(report), html: renderHtml(report) };
@@ -221,6 +224,25 @@ describe("the report after a rollback", () => {
   it("says that nothing was lost if no server had started on Raft", async () => {
     const { markdown } = await reportAfter(...UNTIL_STOP, ...toFiles({}, [["rollback-swap", "act"]], COUNTS));
     assert.match(markdown, /so no write was lost/);
+  });
+
+  it("names the Raft stores on the first volume and on the followers' claims that still exist", async () => {
+    const fixture = withJournal(standaloneFixture(), [
+      ...UNTIL_UNSEAL,
+      ["follower-1", "act"],
+      ["follower-2", "act"],
+      ["rollback-begin", "act"],
+      ["rollback-swap", "done", { moved: 7 }],
+      ["rollback-resume", "done"],
+    ]);
+    const metadata = { creationTimestamp: "2026-01-01T00:00:00Z" };
+    for (const n of [0, 1]) fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-${n}`, { metadata });
+    const { markdown } = await reportOf(fixture);
+    assert.match(
+      markdown,
+      /data-openbao-0 keeps a Raft store that was set aside[^]*delete pvc data-openbao-1/,
+    );
+    assert.doesNotMatch(markdown, /data-openbao-2/);
   });
 
   it("shows a rollback to one Raft node as rolled back", async () => {

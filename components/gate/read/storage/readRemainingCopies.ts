@@ -1,0 +1,32 @@
+import { labelsAt, nameOf, textAt } from "../../../cluster/fields";
+import type { JournalEntry } from "../../../cluster/journal";
+import type { KubeReader } from "../../../cluster/kubeClient";
+import type { KubeObject } from "../../../cluster/kubeObject";
+import { statefulSetsPath } from "../../../cluster/paths";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { ownVolumes } from "../../../openbao/config/volumePaths";
+import { remainingCopies, type RemainingCopy } from "../../../run/remainingCopies";
+
+/**
+ * Reads the claims and the data volume's mount path, and lists the copies of the secrets on the volumes. If the claims
+ * cannot be read, no copy is taken to be gone.
+ * @param history all journal entries, including those from before a rollback
+ */
+export async function readRemainingCopies(
+  kube: KubeReader,
+  config: MigrationConfig,
+  history: readonly JournalEntry[],
+): Promise<RemainingCopy[]> {
+  const { namespace, release } = config;
+  const [objects, set] = await Promise.all([
+    kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`).catch(() => undefined),
+    kube.find<KubeObject>(`${statefulSetsPath(namespace)}/${release}`).catch(() => undefined),
+  ]);
+  const claims = objects?.map((claim) => ({
+    name: nameOf(claim),
+    uid: textAt(claim, "metadata", "uid") ?? "",
+    createdAt: textAt(claim, "metadata", "creationTimestamp"),
+    annotations: labelsAt(claim, "metadata", "annotations"),
+  }));
+  return remainingCopies(history, config, claims, ownVolumes(set).find(({ name }) => name === "data")?.at);
+}

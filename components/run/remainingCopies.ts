@@ -1,0 +1,224 @@
+// Lists the copies of the secrets that the migration has left on the servers' volumes, and how to remove each. All of
+// them are encrypted, but the unseal key of their time opens them, also after stage harden.
+import {
+  currentEntries,
+  isEntryOf,
+  lastDone,
+  ONE_NODE_END,
+  ROLLBACK_END,
+  type JournalEntry,
+} from "../cluster/journal";
+import { at } from "../cluster/fields";
+import { isFollowerStep } from "../cluster/stepIds";
+import { docsPath, kubectl, own, setConfig, type Command } from "../config/commands";
+import type { MigrationConfig } from "../config/configSchema";
+import { rollbackState } from "./rollbackState";
+import { hasRun } from "./setAside";
+
+const FOLDER = ".openbao-raft-migration";
+const PAGE = "rollback.md#copies-that-stay-behind";
+
+/**
+ * The kinds of copies that only the user can remove. `raft` has the Raft files of the kind, as patterns below FOLDER. The
+ * other kinds may include files of the user's own, so they get no command that deletes. cleanup.sh reports these names.
+ */
+const BY_HAND = {
+  "rolled-back": {
+    what: `a Raft store that was set aside, in ${FOLDER}/rolled-back`,
+    raft: "rolled-back/*/vault.db rolled-back/*/raft rolled-back/*/later",
+  },
+  superseded: { what: `an earlier copy on Raft, in ${FOLDER}/superseded`, raft: "superseded" },
+  "unknown-stores": {
+    what: `a Raft store of unknown origin, in ${FOLDER}/unknown-stores`,
+    raft: "unknown-stores",
+  },
+  "old-raft": { what: `the old Raft store, in ${FOLDER}/old-raft`, raft: "old-raft" },
+  "old-files": { what: "the old file storage, beside Raft's files" },
+  backup: { what: `the backup copy of the file storage, in ${FOLDER}/backup` },
+  "rolled-back-files": { what: `files of an earlier file storage, in ${FOLDER}/rolled-back` },
+  "changed-entries": { what: "entries of the old file storage that have changed since the cutover" },
+  "outside-entries": { what: "files that were migrated from outside OpenBao's own folders" },
+  "damaged-entries": { what: "the damaged entries that you moved to the folders .damaged-*" },
+} as const satisfies Record<string, { readonly what: string; readonly raft?: string }>;
+
+export type CopyKind = keyof typeof BY_HAND;
+
+export interface RemainingCopy {
+  readonly claim: string;
+  /** "file-storage" is what the cleanup removes, and "follower" is the claim of a server that a rollback has removed. */
+  readonly kind: CopyKind | "file-storage" | "follower";
+  /** Sentences that lead to the commands, or that end with a page of the manual. */
+  readonly text: string;
+  readonly commands: readonly Command[];
+}
+
+export interface ClaimIdentity {
+  readonly name: string;
+  readonly uid: string;
+  /** RFC 3339. */
+  readonly createdAt?: string | undefined;
+  /** The program cannot see that the user has deleted files, so the last command of such a removal annotates the claim. */
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+/** A copy, and the time of the newest journal entry that has left it. */
+type Left = readonly [kind: CopyKind, time: string | undefined];
+
+/**
+ * @param history all journal entries, including those from before a rollback
+ * @param claims the namespace's claims. If they are not known, no claim is taken to be gone.
+ * @param dataAt the path at which the servers mount their data volume
+ */
+export function remainingCopies(
+  history: readonly JournalEntry[],
+  config: MigrationConfig,
+  claims: readonly ClaimIdentity[] | undefined,
+  dataAt = "/openbao/data",
+): RemainingCopy[] {
+  const ordinals = history.flatMap(
+    ({ step }) => /^(?:follower|rollback-set-aside)-(\d)$/.exec(step)?.[1] ?? [],
+  );
+  const isRollingBack = rollbackState(currentEntries(history)).underWay;
+  return [...new Set([0, ...ordinals.map(Number)])].sort().flatMap((ordinal) => {
+    const name = `data-${config.release}-${ordinal}`;
+    const claim = claims === undefined ? { name, uid: "" } : claims.find((one) => one.name === name);
+    if (claim === undefined) return [];
+    const volume = { claim, pod: `${config.release}-${ordinal}`, dataAt, isRollingBack };
+    return ordinal === 0
+      ? onFirstVolume(history, config, volume)
+      : onFollower(history, ordinal, config, volume);
+  });
+}
+
+/** Describes the copies that the cleanup has reported, for its log. */
+export function describeLeft(kinds: readonly CopyKind[]): string {
+  return `the cleanup leaves ${kinds.map((kind) => BY_HAND[kind].what).join(", and ")}. See ${docsPath(PAGE)}`;
+}
+
+interface Volume {
+  readonly claim: ClaimIdentity;
+  readonly pod: string;
+  readonly dataAt: string;
+  readonly isRollingBack: boolean;
+}
+
+function onFirstVolume(
+  history: readonly JournalEntry[],
+  config: MigrationConfig,
+  volume: Volume,
+): RemainingCopy[] {
+  const current = currentEntries(history);
+  const cleanup = lastDone(current, "cleanup-file-data");
+  const left = cleanup?.observed.left;
+  if (left !== undefined)
+    return byHand(
+      left.filter((kind) => Object.hasOwn(BY_HAND, kind)).map((kind) => [kind, cleanup?.time]),
+      volume,
+    );
+
+  const last = (test: (entry: JournalEntry) => boolean): string | undefined => history.findLast(test)?.time;
+  const isSwap = isEntryOf("rollback-swap", "done");
+  const carried = current.findLast(isEntryOf("carry", "done", "found"))?.time;
+  const awaitsCleanup = cleanup === undefined && isOn(volume.claim, carried);
+  const { landedAt, setAsideFrom } = rollbackState(current);
+  const oldStore = current.findLast(isEntryOf("set-aside", "done", "found"))?.time;
+  const copies: Left[] = [
+    // Until stage land, the old store of a restore or a reseed is the way back.
+    [setAsideFrom === "file" ? "old-files" : "old-raft", landedAt && oldStore],
+    ["rolled-back", last((entry) => isSwap(entry) && entry.observed.moved !== 0)],
+    ["superseded", last(({ observed }) => at(observed, "superseded") === true)],
+    [
+      "unknown-stores",
+      last(({ observed }) => at(observed, "emptying") !== undefined && Boolean(at(observed, "aside"))),
+    ],
+  ];
+  const usesBackup = landedAt === undefined && current.some(isEntryOf("file-copy"));
+  if (!awaitsCleanup)
+    copies.push(
+      ["backup", cleanup !== undefined || usesBackup ? undefined : last(isEntryOf("file-copy", "done"))],
+      // The cleanup of release 1.4 and earlier left these, and did not report it.
+      ["rolled-back-files", last((entry) => isSwap(entry) && entry.observed.kept !== undefined)],
+      ["changed-entries", (cleanup?.observed.kept ?? 0) > 0 ? cleanup?.time : undefined],
+    );
+  return [
+    ...(awaitsCleanup ? [fileStorage(volume, config, landedAt !== undefined)] : []),
+    ...byHand(copies, volume),
+  ];
+}
+
+function fileStorage({ claim }: Volume, { stage }: MigrationConfig, hasLanded: boolean): RemainingCopy {
+  const keeps = `The claim ${claim.name} keeps the old file storage and its copies.`;
+  return {
+    claim: claim.name,
+    kind: "file-storage",
+    text: hasLanded
+      ? `${keeps} Once you trust the new cluster, delete them:`
+      : `${keeps} You can delete them after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
+    commands: hasLanded
+      ? [setConfig({ "cleanup.fileData": claim.name }), own("stage", stage === "harden" ? stage : "land")]
+      : [],
+  };
+}
+
+function onFollower(
+  history: readonly JournalEntry[],
+  ordinal: number,
+  { replicas }: MigrationConfig,
+  volume: Volume,
+): RemainingCopy[] {
+  const { name, uid } = volume.claim;
+  const isThisClaim = (claimUid: string | undefined): boolean => uid === "" || claimUid === uid;
+  const ended = history.findLastIndex(isEntryOf([ROLLBACK_END, ONE_NODE_END], "done"));
+  const since = history.slice(ended + 1);
+  // A user's own tool may start the followers as soon as step ask-replicas has asked for them.
+  const mayRun = since.some(
+    ({ step }) =>
+      step === `follower-${ordinal}` ||
+      (ordinal < replicas && (isFollowerStep(step) || step === "ask-replicas")),
+  );
+  if (ended >= 0 && !mayRun && hasRun(history, ordinal)) {
+    if (!isOn(volume.claim, history[ended]?.time)) return [];
+    const text = `The claim ${name} keeps the Raft store of a server that the rollback removed. If you no longer need it, and no server uses it again, delete the claim (${docsPath(PAGE)}):`;
+    return [
+      { claim: name, kind: "follower", text, commands: [kubectl(["delete", "pvc", name, "--wait=false"])] },
+    ];
+  }
+  const isByRollback = isEntryOf(`rollback-set-aside-${ordinal}`, "done");
+  const aside = history.findLast((entry) =>
+    isByRollback(entry)
+      ? entry.observed.moved !== 0 && isThisClaim(entry.observed.claimUid)
+      : at(entry.observed, "setAsideOn") === name,
+  );
+  return byHand([["rolled-back", aside?.time]], volume);
+}
+
+function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: Volume): RemainingCopy[] {
+  return copies.flatMap(([kind, time]) => {
+    const annotation = `openbao-raft-migration/removed-${kind}`;
+    const isRemoved = Date.parse(claim.annotations?.[annotation] ?? "") >= Date.parse(time ?? "");
+    if (!isOn(claim, time) || isRemoved) return [];
+    const { what, raft }: { what: string; raft?: string } = BY_HAND[kind];
+    const record = kubectl(["annotate", "pvc", claim.name, "--overwrite", `${annotation}=${time}`]);
+    const keeps = `The claim ${claim.name} keeps ${what}.`;
+    if (isRollingBack)
+      return {
+        claim: claim.name,
+        kind,
+        text: `${keeps} Keep it until the rollback has finished.`,
+        commands: [],
+      };
+    if (raft === undefined) {
+      const text = `${keeps} Delete what you no longer need (${docsPath(PAGE)}), and then record that:`;
+      return { claim: claim.name, kind, text, commands: [record] };
+    }
+    const script = `cd "$0" && rm -rf ${raft}`;
+    const remove = kubectl(["exec", pod, "-c", "openbao", "--", "sh", "-c", script, `${dataAt}/${FOLDER}`]);
+    const text = `${keeps} If you no longer need it, delete it, and record that if it succeeds:`;
+    return { claim: claim.name, kind, text, commands: [remove, record] };
+  });
+}
+
+/** Returns true if something was left at this time, and the claim was not created later. */
+function isOn({ createdAt }: ClaimIdentity, time: string | undefined): boolean {
+  return time !== undefined && !(Date.parse(createdAt ?? "") > Date.parse(time));
+}
