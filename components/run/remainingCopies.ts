@@ -47,8 +47,10 @@ export interface RemainingCopy {
   readonly claim: string;
   /** "file-storage" is what the cleanup removes, and "follower" is the claim of a server that a rollback has removed. */
   readonly kind: CopyKind | "file-storage" | "follower";
+  /** A sentence that says what the claim keeps. */
+  readonly found: string;
   /** Sentences that lead to the commands, or that end with a page of the manual. */
-  readonly text: string;
+  readonly fix: string;
   readonly commands: readonly Command[];
 }
 
@@ -147,13 +149,13 @@ function onFirstVolume(
 }
 
 function fileStorage({ claim }: Volume, { stage }: MigrationConfig, hasLanded: boolean): RemainingCopy {
-  const keeps = `The claim ${claim.name} keeps the old file storage and its copies.`;
   return {
     claim: claim.name,
     kind: "file-storage",
-    text: hasLanded
-      ? `${keeps} Once you trust the new cluster, delete them:`
-      : `${keeps} You can delete them after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
+    found: `The claim ${claim.name} keeps the old file storage and its copies.`,
+    fix: hasLanded
+      ? "Once you trust the new cluster, delete them:"
+      : `You can delete them after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
     commands: hasLanded
       ? [setConfig({ "cleanup.fileData": claim.name }), own("stage", stage === "harden" ? stage : "land")]
       : [],
@@ -178,9 +180,14 @@ function onFollower(
   );
   if (ended >= 0 && !mayRun && hasRun(history, ordinal)) {
     if (!isOn(volume.claim, history[ended]?.time)) return [];
-    const text = `The claim ${name} keeps the Raft store of a server that the rollback removed. If you no longer need it, and no server uses it again, delete the claim (${docsPath(PAGE)}):`;
     return [
-      { claim: name, kind: "follower", text, commands: [kubectl(["delete", "pvc", name, "--wait=false"])] },
+      {
+        claim: name,
+        kind: "follower",
+        found: `The claim ${name} keeps the Raft store of a server that the rollback removed.`,
+        fix: `If you no longer need it, and no server uses it again, delete the claim (${docsPath(PAGE)}):`,
+        commands: [kubectl(["delete", "pvc", name, "--wait=false"])],
+      },
     ];
   }
   const isByRollback = isEntryOf(`rollback-set-aside-${ordinal}`, "done");
@@ -199,22 +206,16 @@ function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: 
     if (!isOn(claim, time) || isRemoved) return [];
     const { what, raft }: { what: string; raft?: string } = BY_HAND[kind];
     const record = kubectl(["annotate", "pvc", claim.name, "--overwrite", `${annotation}=${time}`]);
-    const keeps = `The claim ${claim.name} keeps ${what}.`;
-    if (isRollingBack)
-      return {
-        claim: claim.name,
-        kind,
-        text: `${keeps} Keep it until the rollback has finished.`,
-        commands: [],
-      };
+    const copy = { claim: claim.name, kind, found: `The claim ${claim.name} keeps ${what}.` };
+    if (isRollingBack) return { ...copy, fix: "Keep it until the rollback has finished.", commands: [] };
     if (raft === undefined) {
-      const text = `${keeps} Delete what you no longer need (${docsPath(PAGE)}), and then record that:`;
-      return { claim: claim.name, kind, text, commands: [record] };
+      const fix = `Delete what you no longer need (${docsPath(PAGE)}), and then record that:`;
+      return { ...copy, fix, commands: [record] };
     }
     const script = `cd "$0" && rm -rf ${raft}`;
     const remove = kubectl(["exec", pod, "-c", "openbao", "--", "sh", "-c", script, `${dataAt}/${FOLDER}`]);
-    const text = `${keeps} If you no longer need it, delete it, and record that if it succeeds:`;
-    return { claim: claim.name, kind, text, commands: [remove, record] };
+    const fix = "If you no longer need it, delete it, and record that if it succeeds:";
+    return { ...copy, fix, commands: [remove, record] };
   });
 }
 

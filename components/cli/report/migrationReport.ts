@@ -18,7 +18,6 @@ import {
   DIFFERENCES_TITLE,
   listDifferences,
 } from "../../openbao/differences/differences";
-import type { RemainingCopy } from "../../run/remainingCopies";
 import { recordedMounts } from "../../run/storeFacts";
 import {
   comparisonSentence,
@@ -49,10 +48,8 @@ export interface MigrationData {
   /** All journal entries, including those from before a rollback. */
   readonly history: readonly JournalEntry[];
   readonly leftovers: readonly Leftover[];
-  /** What is still to do after stage land. @default nothing */
+  /** What is still to do after stage land or a rollback. @default nothing */
   readonly tasks?: readonly OpenTask[];
-  /** The copies of the secrets on the servers' volumes. @default none */
-  readonly copies?: readonly RemainingCopy[];
   /** What the server config says about the cache. @default "not-set" */
   readonly cache?: CacheSetting;
 }
@@ -187,7 +184,6 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
             : []),
         ],
       },
-      ...(rollbacks.length === 0 ? [] : copyTables(data)),
       {
         title: "Journal",
         head: ["Time (UTC)", "Step", "What", "By", "Program version"],
@@ -210,18 +206,6 @@ function taskList({ status, tasks = [] }: MigrationData): Pick<ReportDocument, "
     typeof part === "string" ? part : { code: "tool" in part ? [commandLine(part, place)] : part.snippet };
   const items = tasks.map(({ text, fix }) => [text, ...fix.map(block)]);
   return items.length === 0 ? {} : { list: { title: TASKS_TITLE, items } };
-}
-
-/** The table of what is left in the cluster already has the old file storage of the present attempt. */
-function copyTables({ status, copies = [] }: MigrationData): ReportTable[] {
-  const place = placeOf(status, status);
-  const rows = copies
-    .filter(({ kind }) => kind !== "file-storage")
-    .map(({ text, commands }) => [text, commands.map((one) => commandLine(one, place)).join(" && ")]);
-  const about = "They are encrypted, but the unseal key of their time opens them.";
-  return rows.length === 0
-    ? []
-    : [{ title: "Copies of the secrets that stay behind", about, head: ["Copy", "Command"], rows }];
 }
 
 function dutyTables(status: Status): ReportTable[] {

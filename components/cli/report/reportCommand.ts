@@ -16,7 +16,6 @@ import { parseArguments, print, type Command } from "../terminal";
 import { renderHtml, renderMarkdown } from "./document";
 import { buildMigrationReport, type Leftover } from "./migrationReport";
 import { JOURNAL_NAME } from "../../cluster/journal";
-import { readRemainingCopies } from "../../gate/read/storage/readRemainingCopies";
 import { readReleaseJournal } from "../../run/releaseJournal";
 
 const USAGE = `npm run report -- STACK [--out FOLDER]
@@ -62,7 +61,6 @@ export async function writeReport(folder: string, stack: string, out: string): P
       config,
       history,
       tasks: await readOpenTasks(target, access),
-      copies: await readRemainingCopies(kube, target, history),
       cache: await serverConfig({ kube, input: target }).then(cacheSetting, () => "not-set" as const),
       leftovers: other === undefined ? await readLeftovers(kube, config.namespace) : SHARED_LEFTOVERS,
     });

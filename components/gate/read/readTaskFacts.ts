@@ -1,6 +1,6 @@
 // Reads what may still be to do after stage land. It writes nothing, and needs no OpenBao token.
 import { textAt } from "../../cluster/fields";
-import { currentEntries, lastDone, type JournalEntry } from "../../cluster/journal";
+import { type JournalEntry } from "../../cluster/journal";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
@@ -9,50 +9,37 @@ import { applicationsOf, syncOwner, type SyncOwner } from "../../release/argocd/
 import { deliveryOf } from "../../release/deliveryOf";
 import { usesDelivery } from "../../config/deliveryConfig";
 import type { MigrationConfig } from "../../config/configSchema";
-import { readReleaseJournal } from "../../run/releaseJournal";
 import { readMonitoring, type MonitoringView } from "./monitoring/readMonitoring";
-import { valueOr, type Observed } from "./observed";
+import { type Observed } from "./observed";
 import type { Reader } from "./reader";
-import { claimView, type ClaimView } from "./storage/readStorage";
 import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeUsers";
 import { readUnsealers, type UnsealersView } from "./workloads/readUnsealers";
 
 export interface TaskFacts {
-  /** All journal entries, including those from before a rollback. */
-  readonly history: readonly JournalEntry[];
   readonly monitoring: Observed<MonitoringView | undefined>;
   readonly volumeUsers: VolumeUsersView;
   readonly workloads: Observed<UnsealersView>;
   /** The ApplicationSets and parent Applications of the server's Argo CD Application. */
   readonly syncOwners: Observed<readonly SyncOwner[]>;
-  readonly claims: Observed<readonly ClaimView[]>;
   /** How many of the copies of the key Secret that the journal names still exist. */
   readonly keyCopies: Observed<number>;
 }
 
-/** Returns undefined unless the journal shows that stage land has made the migration permanent. */
-export async function readTaskFacts(reader: Reader): Promise<TaskFacts | undefined> {
+/** @param history all journal entries, including those from before a rollback */
+export async function readTaskFacts(reader: Reader, history: readonly JournalEntry[]): Promise<TaskFacts> {
   const { config } = reader;
   const { namespace, release } = config;
-  const journal = await reader.read("the journal", (kube) => readReleaseJournal(kube, config));
-  const history = valueOr(journal, undefined)?.run?.entries ?? [];
-  if (lastDone(currentEntries(history), "resume") === undefined) return undefined;
   const set = reader.read("the StatefulSet", (kube) =>
     kube.find<KubeObject>(`${statefulSetsPath(namespace)}/${release}`),
   );
-  const [monitoring, volumeUsers, workloads, syncOwners, claims, keyCopies] = await Promise.all([
+  const [monitoring, volumeUsers, workloads, syncOwners, keyCopies] = await Promise.all([
     readMonitoring(reader),
     readVolumeUsers(reader, { set }),
     readUnsealers(reader, set),
     reader.read("the owner of the Argo CD Application", (kube) => readSyncOwners(kube, config)),
-    reader.read("the PersistentVolumeClaims", async (kube) =>
-      (await kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`)).flatMap(
-        (claim) => claimView(claim, release) ?? [],
-      ),
-    ),
     reader.read("the copies of the key Secret", (kube) => countKeyCopies(kube, namespace, history)),
   ]);
-  return { history, monitoring, volumeUsers, workloads, syncOwners, claims, keyCopies };
+  return { monitoring, volumeUsers, workloads, syncOwners, keyCopies };
 }
 
 /** The program pauses the server's Application only with the deliveries argocd and external. */

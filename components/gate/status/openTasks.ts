@@ -1,13 +1,16 @@
 // Lists what the user still has to do once after stage land. Each task follows from the cluster, and so disappears when
 // it is done. The last screen, the stack's outputs and the report all take the list from here.
+import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal";
 import { docsPath, own, type Place } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { remedyLines, type RemedyPart } from "../../config/remedy";
+import { readReleaseJournal } from "../../run/releaseJournal";
 import { prose } from "../../text/prose";
 import { clean } from "../../text/text";
 import { unscrapedServers } from "../checks/cluster/monitorFinding";
 import { readerWith, type ReadAccess } from "../read/clusterState";
-import { valueOr } from "../read/observed";
+import { valueOr, type Observed } from "../read/observed";
+import { readRemainingCopies } from "../read/storage/readRemainingCopies";
 import { volumeFindings } from "../read/volumeUsers/volumeFindings";
 import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts";
 
@@ -21,26 +24,35 @@ export interface OpenTask {
 }
 
 /**
- * Returns no task before stage land has made the migration permanent. Never throws.
+ * Before stage land, only the copies that a rollback has left on the volumes are tasks. Never throws.
  * @param config the config with the release's actual names
  */
 export async function readOpenTasks(config: MigrationConfig, access: ReadAccess): Promise<OpenTask[]> {
-  const facts = await readTaskFacts(readerWith(config, access));
-  return facts === undefined ? [] : openTasks(facts, config);
-}
-
-/** The tasks that protect the servers come first. */
-function openTasks(facts: TaskFacts, config: MigrationConfig): OpenTask[] {
+  const reader = readerWith(config, access);
+  const journal = await reader.read("the journal", (kube) => readReleaseJournal(kube, config));
+  if (!journal.known) return unreadParts([journal]);
+  const history = journal.value.run?.entries ?? [];
+  const hasLanded = lastDone(currentEntries(history), "resume") !== undefined;
+  if (!hasLanded && !history.some(isEntryOf("rollback-begin"))) return [];
+  const [facts, copies] = await Promise.all([
+    hasLanded ? readTaskFacts(reader, history) : undefined,
+    reader.read("the PersistentVolumeClaims", (kube) => readRemainingCopies(kube, config, history)),
+  ]);
+  const removeCopies = valueOr(copies, [])
+    .filter(({ kind }) => hasLanded || kind !== "file-storage")
+    .map(({ found, fix, commands }) => ({ text: found, fix: [fix, ...commands] }));
+  if (facts === undefined) return [...removeCopies, ...unreadParts([copies])];
+  const { monitoring, workloads, syncOwners, keyCopies } = facts;
+  const jobsUnread = valueOr(workloads, undefined)?.jobsUnread;
+  // The tasks that protect the servers come first.
   return [
     ...scheduleSnapshots(facts),
     ...scrapeAllServers(facts, config),
-    ...volumeFindings(facts.volumeUsers, config).map(({ found, fix, commands }) => ({
-      text: `${found.charAt(0).toUpperCase()}${found.slice(1)}.`,
-      fix: [fix, ...commands],
-    })),
+    ...changeVolumeUsers(facts, config),
     ...removeIgnoreRules(facts),
+    ...removeCopies,
     ...removeKeyCopies(facts, config),
-    ...unreadParts(facts),
+    ...unreadParts([monitoring, workloads, jobsUnread, syncOwners, copies, keyCopies]),
   ];
 }
 
@@ -54,6 +66,13 @@ function scrapeAllServers({ monitoring }: TaskFacts, config: MigrationConfig): O
   const view = valueOr(monitoring, undefined);
   const finding = view && unscrapedServers(view, config);
   return finding === undefined ? [] : [{ text: `Add a monitor: ${finding.found}.`, fix: finding.fix }];
+}
+
+function changeVolumeUsers({ volumeUsers }: TaskFacts, config: MigrationConfig): OpenTask[] {
+  return volumeFindings(volumeUsers, config).map(({ found, fix, commands }) => ({
+    text: `${found.charAt(0).toUpperCase()}${found.slice(1)}.`,
+    fix: [fix, ...commands],
+  }));
 }
 
 function removeIgnoreRules({ syncOwners }: TaskFacts): OpenTask[] {
@@ -75,8 +94,7 @@ function removeKeyCopies({ keyCopies }: TaskFacts, { keySecret }: MigrationConfi
 }
 
 /** A part that could not be read must not look like a task that is done. */
-function unreadParts({ monitoring, workloads, syncOwners, keyCopies }: TaskFacts): OpenTask[] {
-  const parts = [monitoring, workloads, valueOr(workloads, undefined)?.jobsUnread, syncOwners, keyCopies];
+function unreadParts(parts: readonly (Observed<unknown> | undefined)[]): OpenTask[] {
   const reasons = new Set(parts.flatMap((one) => (one?.known === false ? one.why : [])));
   if (reasons.size === 0) return [];
   const text = `This list may be incomplete, because a read has failed (${[...reasons].join("; ")}). Check what ${docsPath("day-after.md#what-is-still-to-do")} lists.`;

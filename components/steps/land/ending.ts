@@ -1,12 +1,8 @@
 // Before: step resume has made the migration permanent.
-// After: the step has printed which copies of the data and the keys
-// remain, and what could still cause the loss of the store. If it cannot read the volumes, it reports that
-// instead of failing a completed migration.
+// After: the step has printed what could still cause the loss of the store. If it cannot read the volumes, it reports
+// that instead of failing a completed migration.
 import { textAt } from "../../cluster/fields";
-import { lastDone, type JournalEntry } from "../../cluster/journal";
 import { KubeError } from "../../cluster/kubeClient";
-import { isNewerThanOldStore, rollbackState } from "../../run/rollbackState";
-import { findDataClaim } from "../../server/serverPods";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
 import {
   verifiedByAct,
@@ -50,7 +46,6 @@ export const ending: Step<"ending", [], Facts<"ending">> = {
   async act(ctx): Promise<Facts<"ending">> {
     const entries = await ctx.journal.entries();
     const lines = [
-      ...(await remainingCopies(ctx, entries)),
       `Before you upgrade to OpenBao 2.7, read ${docsPath("day-after.md#upgrade-openbao")}`,
       ...(lastVerifiedSnapshot(entries) === undefined
         ? [
@@ -68,26 +63,6 @@ export const ending: Step<"ending", [], Facts<"ending">> = {
 
   verify: verifiedByAct,
 };
-
-/** Says which copies of the data and of the keys remain. The report lists the other objects. */
-async function remainingCopies(ctx: StepContext, entries: readonly JournalEntry[]): Promise<string[]> {
-  const { release, method } = ctx.input;
-  const keyCopies = new Set(entries.flatMap(({ observed }) => textAt(observed, "keyCopy") ?? []));
-  const place =
-    rollbackState(entries).setAsideFrom === "file" ? "beside Raft's files" : "in .openbao-raft-migration";
-  const onVolume = method.fromFileStorage
-    ? `The old file storage stays on claim data-${release}-0 until you set the config key cleanup.fileData.`
-    : `The old store stays on claim data-${release}-0, ${place}, until you remove it.`;
-  const claim = await findDataClaim(ctx, `${release}-0`).catch(() => undefined);
-  const isGone =
-    method.keepsStore ||
-    lastDone(entries, "cleanup-file-data") !== undefined ||
-    isNewerThanOldStore(textAt(claim, "metadata", "creationTimestamp"), entries);
-  return [
-    ...(isGone ? [] : [onVolume]),
-    ...[...keyCopies].map((name) => `Secret ${name} keeps a copy of your keys.`),
-  ];
-}
 
 async function volumeWarnings({ kube, input }: StepContext): Promise<Obstacle[]> {
   const checkClaim = async (claim: string): Promise<string[]> => {

@@ -6,7 +6,6 @@ import { readJournal } from "../../../../components/cluster/journal";
 import { readOpenTasks } from "../../../../components/gate/status/openTasks";
 import { withChartMonitor } from "../../../support/fixtures/monitors";
 import { programVersion } from "../../../../components/config/programVersion";
-import { readRemainingCopies } from "../../../../components/gate/read/storage/readRemainingCopies";
 import {
   configOf,
   NS,
@@ -37,7 +36,6 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown> = 
     config,
     history,
     tasks,
-    copies: await readRemainingCopies(fixture.kube, config, history),
     leftovers: [{ kind: "Secret", count: 2 }],
   });
   return { ...report, markdown: renderMarkdown(report), html: renderHtml(report) };

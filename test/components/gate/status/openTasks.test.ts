@@ -153,6 +153,14 @@ describe("the tasks that are still to do after stage land", () => {
       assert.equal(await screenOf(withRule(rule), values), "");
     });
 
+  it("include the old file storage, with the commands that delete it", async () => {
+    const fixture = withJournal(finished(), UNTIL_LAND);
+    assert.match(
+      await screenOf(fixture),
+      /data-openbao-0 keeps the old file storage.*cleanup\.fileData data-openbao-0 npm run stage -- prod land\n/,
+    );
+  });
+
   it("include the copy of the keys until it is deleted, without the fingerprint in its name", async () => {
     const name = "openbao-unseal-kept-0123abcd";
     const fixture = finished(["key-proof", "done", { keyCopy: name }]).patch(`${NS}/secrets/${name}`, {
