@@ -7,6 +7,6 @@ import { isEntryOf, type JournalEntry } from "../cluster/journal";
 export function lastVerifiedSnapshot(
   entries: readonly JournalEntry[],
 ): JournalEntry<"snapshot-drill"> | undefined {
-  const since = entries.slice(entries.findLastIndex(isEntryOf("unseal-0")) + 1);
+  const since = entries.slice(entries.findIndex(isEntryOf("unseal-0")) + 1);
   return since.findLast(isEntryOf(["snapshot-drill", "snapshot-command"], "done"));
 }

@@ -63,7 +63,7 @@ const TITLES: Readonly<Record<PlannedStep, string>> = {
   resume: "Resuming what the cutover paused",
   "zero-drift": "Checking the live objects for drift",
   "hand-back": "Handing your objects back",
-  ending: "Removing the migration's Jobs",
+  ending: "Checking volumes and snapshots",
   "inventory-harden": LISTING,
   "seal-values": "Applying the values for the new seal",
   "seal-migration": "Migrating to the new seal",

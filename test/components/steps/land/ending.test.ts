@@ -18,6 +18,13 @@ describe("step ending, which prints the final summary,", () => {
     await findsDone(ending, fixture);
   });
 
+  it("does not warn of a missing snapshot if the first server was unsealed again after the snapshot", async () => {
+    const fixture = await landed();
+    for (const step of ["unseal-0", "snapshot-drill", "unseal-0"]) await fixture.done(step);
+    await fixture.run(ending);
+    assert.doesNotMatch(fixture.said.join("\n"), /no snapshot/);
+  });
+
   it("lists the volumes that would be deleted with their claims, the missing snapshot and the link about 2.7 (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
