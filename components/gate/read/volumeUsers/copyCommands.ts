@@ -9,7 +9,7 @@ const SERVER_LABEL = "openbao-raft-migration/server";
 const CREATE = kubectl(["create", "-f", "-"]);
 
 export function copyWorkload(source: WorkloadSource, release: string, ordinal: number): Command {
-  const { kind, name, access } = source;
+  const { kind, name, namesPod } = source;
   const server = `${release}-${ordinal}`;
   const spec = podChanges(source, release, ordinal);
   const labels = { [SERVER_LABEL]: server };
@@ -26,7 +26,7 @@ export function copyWorkload(source: WorkloadSource, release: string, ordinal: n
         : { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } };
   return pipe(
     patched(kind.toLowerCase(), name, { metadata, spec: changes }),
-    ...(access === "mount" ? [] : [sed("-E", `s/${firstPodPattern(release)}/\\1${server}\\2/g`)]),
+    ...(namesPod ? [sed("-E", `s/${firstPodPattern(release)}/\\1${server}\\2/g`)] : []),
     CREATE,
   );
 }

@@ -21,6 +21,8 @@ export interface WorkloadSource {
   readonly staysWriting: boolean;
   /** False if a copy of the object cannot be pointed at another server, as when a ConfigMap names the pod. */
   readonly isCopyable: boolean;
+  /** True if the pod's spec names the first server's pod, as a script does that signals it after rotating its log. */
+  readonly namesPod: boolean;
   /** The pod's volumes that are claims. */
   readonly claims: readonly MountedClaim[];
   /** The fields that tie the pod to a node. */

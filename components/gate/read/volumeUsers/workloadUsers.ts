@@ -159,8 +159,8 @@ async function describe(
       kind !== "CronJob" &&
       podUse(template, claimName(volume, search.config.release, 0)) === "writes",
     isCopyable:
-      Object.hasOwn(WORKLOAD_APIS, kind) &&
-      (access === "mount" || (await followsPodName(volume, workload, search))),
+      Object.hasOwn(WORKLOAD_APIS, kind) && (await followsPodName(volume, workload, access, search)),
+    namesPod: new RegExp(firstPodPattern(search.config.release)).test(JSON.stringify(pod ?? {})),
     // The copy of a StatefulSet gets claims of its own from the claim templates.
     claims: claims.filter((one) => kind !== "StatefulSet" || !one.claim.startsWith(`${one.volume}-${name}-`)),
     placement: (["nodeName", "nodeSelector", "nodeAffinity"] as const).filter(
@@ -169,14 +169,22 @@ async function describe(
   };
 }
 
-/** Returns true if a copy of the workload, with the second pod's name in place of the first's, reads only that pod. */
-async function followsPodName(volume: Volume, workload: Workload, search: Search): Promise<boolean> {
+/** Returns true if a copy of the workload, with the second pod's name in place of the first's, leaves the first alone. */
+async function followsPodName(
+  volume: Volume,
+  workload: Workload,
+  access: Reach["access"],
+  search: Search,
+): Promise<boolean> {
   const { release } = search.config;
   const pattern = new RegExp(firstPodPattern(release), "g");
   const template: unknown = JSON.parse(
     JSON.stringify(workload.template).replace(pattern, `$1${release}-1$2`),
   );
-  return (await reachOf(volume, { ...workload, template }, search))?.servers.join() === "1";
+  if (access !== "mount")
+    return (await reachOf(volume, { ...workload, template }, search))?.servers.join() === "1";
+  const scripts = await readScripts(at(template, "spec"), search.read);
+  return scripts.every(({ text }) => ` ${text} `.search(pattern) < 0);
 }
 
 /** Every server gets the sidecars of the pod template, so one that mounts only the audit volume needs no change. */

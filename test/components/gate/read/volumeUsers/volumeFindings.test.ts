@@ -143,6 +143,26 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     );
   });
 
+  it("gets copies that signal their own server, or no command if a ConfigMap names the first pod", async () => {
+    const script = "mv /logs/audit.log /logs/old; kubectl exec openbao-0 -- killall -HUP bao";
+    const [inline] = await adviceFor({ [EXPORT]: cronJobOf(onAudit(0, script)) });
+    assert.match(lineOf(inline!.commands[0]!), /\| sed -E .*openbao-1/);
+    const pod = {
+      containers: [
+        { command: ["/s/run.sh"], volumeMounts: [{ name: "s", mountPath: "/s" }, { name: "logs" }] },
+      ],
+      volumes: [
+        { name: "s", configMap: { name: "scripts" } },
+        { name: "logs", persistentVolumeClaim: { claimName: "audit-openbao-0" } },
+      ],
+    };
+    const [mounted] = await adviceFor({
+      [`${NS}/configmaps/scripts`]: { data: { "run.sh": script } },
+      [EXPORT]: cronJobOf(pod),
+    });
+    assert.deepEqual(mounted!.commands, []);
+  });
+
   it("gets a name for its copy that a CronJob may have", async () => {
     const [advice] = await adviceFor({ [`${BATCH}/cronjobs/${"x".repeat(52)}`]: cronJobOf(onAudit(0)) });
     assert.equal(at(patchOf(advice!.commands[0]), "metadata", "name"), `${"x".repeat(50)}-1`);
