@@ -212,7 +212,9 @@ function byHand(copies: readonly Left[], { claim, pod, dataAt, isRollingBack }: 
       const fix = `Delete what you no longer need (${docsPath(PAGE)}), and then record that:`;
       return { ...copy, fix, commands: [record] };
     }
-    const script = `cd "$0" && rm -rf ${raft}`;
+    // Unlike rm -f, ls fails if a pattern matches nothing, as when it was copied with Markdown's backslashes.
+    const guard = kind === "rolled-back" ? "ls -d rolled-back/* && " : "";
+    const script = `cd "$0" && ${guard}rm -rf ${raft}`;
     const remove = kubectl(["exec", pod, "-c", "openbao", "--", "sh", "-c", script, `${dataAt}/${FOLDER}`]);
     const fix = "If you no longer need it, delete it, and record that if it succeeds:";
     return { ...copy, fix, commands: [remove, record] };
