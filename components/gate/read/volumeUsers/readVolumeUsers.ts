@@ -63,7 +63,7 @@ export async function readVolumeUsers(reader: Reader, started: Started = {}): Pr
   );
   const configMaps = new Map<string, Promise<unknown>>();
   const readData: ReadData = async (kind, name) => {
-    if (kind === "secrets") return {};
+    if (kind !== "configmaps") return {};
     const what = `the ConfigMap ${clean(name)}`;
     const path = near("/api/v1", `configmaps/${encodeURIComponent(name)}`);
     if (!configMaps.has(name)) configMaps.set(name, note(what, get(what, path)));

@@ -1,6 +1,6 @@
 // Says which users of the first server's claims have to change on Raft, and how. Each fix is for the state after stage
 // land, when the claims of all servers exist and the migration has resumed the CronJobs.
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 import { docsPath, kubectl, type Command } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { clean } from "../../../text/text";
@@ -126,7 +126,10 @@ function auditFinding(source: Source, missing: readonly number[], config: Migrat
       if (value === undefined)
         return {
           found,
-          fix: `Add the first pod's annotation to ${VALUES.annotations} in your Helm values.`,
+          fix: [
+            `Add the first pod's annotation to ${VALUES.annotations} in your Helm values.`,
+            keepRest(VALUES.annotations),
+          ].join(" "),
           commands: [],
         };
       const commands = [kubectl(["annotate", "pvc", ...claims, `${key}=${clean(value)}`])];
@@ -144,12 +147,12 @@ function auditFinding(source: Source, missing: readonly number[], config: Migrat
       const destination = source.type === "volsync" ? source.destination : undefined;
       if (destination === undefined)
         return byHand(found, "Create one with its own destination for each claim");
-      const secrets = missing.map((ordinal) => destinationOfCopy(destination.value, ordinal));
+      const repositories = missing.map((ordinal) => destinationOfCopy(destination.value, ordinal));
       return {
         found,
         fix:
           destination.mover === "restic"
-            ? `Create ${named("Secret", secrets)} like ${destination.value}, each with another RESTIC_REPOSITORY. Then create a copy for each claim:`
+            ? `Copy the Secret ${destination.value} to ${repositories.join(" and ")}, each with another RESTIC_REPOSITORY. Then create a copy for each claim:`
             : "Create a copy for each claim, which adds the server's number to the destination's path:",
         commands: missing.map((ordinal) => copyReplicationSource(source.name, destination, release, ordinal)),
       };
@@ -176,7 +179,7 @@ function workloadFinding(
   const sentences = [
     ...(claims.length > 0
       ? [
-          `Create ${named("claim", claims)} first, because pods on different nodes cannot share its other claims.`,
+          `Create the ${claims.length > 1 ? "claims" : "claim"} ${claims.join(", ")} first, because pods on different nodes cannot share its other claims.`,
         ]
       : []),
     ...(source.access === "mount" ? [] : ["Its Role must allow the other pods, too."]),
@@ -195,8 +198,4 @@ function byHand(found: string, action: string): Finding {
 
 function titleOf({ kind, name }: WorkloadSource): string {
   return `${kind === "Pod" ? "pod" : kind} ${name}`;
-}
-
-function named(noun: string, names: readonly string[]): string {
-  return `the ${noun}${names.length > 1 ? "s" : ""} ${names.join(", ")}`;
 }
