@@ -7,12 +7,14 @@ import { remedyLines, type RemedyPart } from "../../config/remedy";
 import { readReleaseJournal } from "../../run/releaseJournal";
 import { prose } from "../../text/prose";
 import { clean } from "../../text/text";
+import { MONITORS_CHECK } from "../checks/cluster/alertChecks";
 import { unscrapedServers } from "../checks/cluster/monitorFinding";
 import { readerWith, type ReadAccess } from "../read/clusterState";
 import { valueOr, type Observed } from "../read/observed";
 import { readRemainingCopies } from "../read/storage/readRemainingCopies";
 import { volumeFindings } from "../read/volumeUsers/volumeFindings";
 import { readTaskFacts, type TaskFacts } from "../read/readTaskFacts";
+import { waiverOf } from "../waivers";
 
 export const TASKS_TITLE = "Still to do";
 
@@ -44,11 +46,14 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
   if (facts === undefined) return [...removeCopies, ...unreadParts([copies])];
   const { monitoring, workloads, syncOwners, keyCopies } = facts;
   const jobsUnread = valueOr(workloads, undefined)?.jobsUnread;
+  const now = (access.now ?? new Date()).toISOString();
+  const isWaived = (id: string): boolean =>
+    waiverOf({ id, waivable: true }, config.waivers, now) !== undefined;
   // The tasks that protect the servers come first.
   return [
     ...scheduleSnapshots(facts),
-    ...scrapeAllServers(facts, config),
-    ...changeVolumeUsers(facts, config),
+    ...(isWaived(MONITORS_CHECK) ? [] : scrapeAllServers(facts, config)),
+    ...(isWaived("volume-users") ? [] : changeVolumeUsers(facts, config)),
     ...removeIgnoreRules(facts),
     ...removeCopies,
     ...removeKeyCopies(facts, config),

@@ -107,6 +107,8 @@ describe("the tasks that are still to do after stage land", () => {
     const screen = await screenOf(fixture);
     assert.match(screen, /- Add a monitor: .* sealed server\. The report has the fix\.\n/);
     assert.doesNotMatch(screen, /apiVersion/);
+    const waivers = [{ check: "servers-scraped", reason: "another scraper", expires: "2026-12-01" }];
+    assert.equal(await screenOf(fixture, { waivers }), "");
     withMonitor(fixture, { spec: { selector: { matchLabels: CHART_LABELS }, endpoints: [ENDPOINT] } });
     assert.equal(await screenOf(fixture), "");
   });
