@@ -67,9 +67,10 @@ function serverRules({ namespace, release, replicas }: AlertRuleOptions): AlertR
   // of becoming 0, so the rule checks whether there was a leader during the last day.
   const hadLeader = active(`max_over_time(vault_core_active${pods}[1d])`);
   // A sealed server sets its gauge only once, and refuses a scrape with a token. So the rule looks for a target that
-  // does not report "unsealed". If no server has reported for a day, OpenBaoMetricsAbsent applies instead.
+  // does not report "unsealed". Only jobs that have had this gauge count, because others may scrape a sidecar.
   const unsealed = `vault_core_unsealed${pods}`;
-  const sealed = `(max by (namespace, pod) (up${pods}) unless max by (namespace, pod) (${unsealed}) == 1) and on (namespace) max_over_time(${unsealed}[1d])`;
+  const targets = `up${pods} and on (namespace, job) max_over_time(${unsealed}[1d])`;
+  const sealed = `max by (namespace, pod) (${targets}) unless max by (namespace, pod) (${unsealed}) == 1`;
   // The leader sets vault_raft_peers only when it takes over or the peers change. Autopilot reports each node all the
   // time, but the gauge of a removed node stays for the retention time. So one of the two shows a lost voter.
   const nodes = `count by (namespace) (max by (namespace, node_id) (vault_autopilot_node_healthy${pods} and on (namespace, pod) ${leader}))`;

@@ -19,7 +19,7 @@ describe("the PrometheusRule of stage verify", () => {
     const pods = '{namespace="vault",pod=~"bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoSealed"),
-      `(max by (namespace, pod) (up${pods}) unless max by (namespace, pod) (vault_core_unsealed${pods}) == 1) and on (namespace) max_over_time(vault_core_unsealed${pods}[1d])`,
+      `max by (namespace, pod) (up${pods} and on (namespace, job) max_over_time(vault_core_unsealed${pods}[1d])) unless max by (namespace, pod) (vault_core_unsealed${pods}) == 1`,
     );
   });
 
