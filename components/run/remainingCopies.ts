@@ -63,19 +63,25 @@ export interface ClaimIdentity {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
+/** What the StatefulSet says, if it could be read. */
+export interface LiveServers {
+  readonly replicas?: number | undefined;
+  /** The path at which the servers mount their data volume. */
+  readonly dataAt?: string | undefined;
+}
+
 /** A copy, and the time of the newest journal entry that has left it. */
 type Left = readonly [kind: CopyKind, time: string | undefined];
 
 /**
  * @param history all journal entries, including those from before a rollback
  * @param claims the namespace's claims. If they are not known, no claim is taken to be gone.
- * @param dataAt the path at which the servers mount their data volume
  */
 export function remainingCopies(
   history: readonly JournalEntry[],
   config: MigrationConfig,
   claims: readonly ClaimIdentity[] | undefined,
-  dataAt = "/openbao/data",
+  { replicas = 0, dataAt = "/openbao/data" }: LiveServers,
 ): RemainingCopy[] {
   const ordinals = history.flatMap(
     ({ step }) => /^(?:follower|rollback-set-aside)-(\d)$/.exec(step)?.[1] ?? [],
@@ -85,7 +91,9 @@ export function remainingCopies(
     const name = `data-${config.release}-${ordinal}`;
     const claim = claims === undefined ? { name, uid: "" } : claims.find((one) => one.name === name);
     if (claim === undefined) return [];
-    const volume = { claim, pod: `${config.release}-${ordinal}`, dataAt, isRollingBack };
+    // The journal does not know of servers that the user has added, and none runs while the user has stopped them all.
+    const isUnused = replicas > 0 && ordinal >= replicas;
+    const volume = { claim, pod: `${config.release}-${ordinal}`, dataAt, isRollingBack, isUnused };
     return ordinal === 0
       ? onFirstVolume(history, config, volume)
       : onFollower(history, ordinal, config, volume);
@@ -102,6 +110,8 @@ interface Volume {
   readonly pod: string;
   readonly dataAt: string;
   readonly isRollingBack: boolean;
+  /** True if the StatefulSet runs without this server. */
+  readonly isUnused: boolean;
 }
 
 function onFirstVolume(
@@ -178,7 +188,7 @@ function onFollower(
       step === `follower-${ordinal}` ||
       (ordinal < replicas && (isFollowerStep(step) || step === "ask-replicas")),
   );
-  if (ended >= 0 && !mayRun && hasRun(history, ordinal)) {
+  if (ended >= 0 && volume.isUnused && !mayRun && hasRun(history, ordinal)) {
     if (!isOn(volume.claim, history[ended]?.time)) return [];
     return [
       {

@@ -67,7 +67,8 @@ export function dutiesOutput(
   // The `stage` command prints the tasks itself. Its update would fail if they differed from those of its saved plan.
   const hasTasks = reaches(config.stage, "land") && boundPlanFile() === undefined;
   if (!isLand && !hasTasks) return {};
-  const place = { stack: pulumi.getStack(), namespace: config.namespace };
+  const context = kube.config.getCurrentContext();
+  const place = { stack: pulumi.getStack(), namespace: config.namespace, ...(context && { context }) };
   const lines = async (): Promise<string[]> => [
     ...(isLand ? dutyLines(dutiesAfterLand(state, config), place) : []),
     ...(hasTasks ? taskLines(await readOpenTasks(config, { kube }), place) : []),

@@ -51,7 +51,7 @@ function historyOf(entries: readonly Entry[]): JournalEntry[] {
 }
 
 function copiesOf(entries: readonly Entry[], claims = claimsWith(), replicas = 3): RemainingCopy[] {
-  return remainingCopies(historyOf(entries), configOf({ replicas }), claims);
+  return remainingCopies(historyOf(entries), configOf({ replicas }), claims, { replicas: 1 });
 }
 
 const kinds = (copies: readonly RemainingCopy[]): string[] =>
@@ -78,7 +78,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
     const entries = [...MIGRATION, ...ROLLBACK];
     assert.deepEqual(kinds(copiesOf(entries)), [...first, "1 follower", "2 follower"]);
     assert.deepEqual(kinds(copiesOf(entries, claimsWith({ 1: { createdAt: LATER } }).slice(0, 2))), first);
-    assert.equal(remainingCopies(historyOf(entries), configOf(), undefined).length, 5);
+    assert.equal(remainingCopies(historyOf(entries), configOf(), undefined, { replicas: 1 }).length, 5);
   });
 
   it("have no command while a rollback is unfinished", () => {
@@ -96,6 +96,15 @@ describe("the copies of the secrets that stay on the volumes", () => {
       assert.deepEqual(kinds(copies).slice(-2), ["1 rolled-back", "2 rolled-back"]);
       assert.doesNotMatch(JSON.stringify(copies), /"delete","pvc"/);
     }
+  });
+
+  it("never lead to deleting a claim if the StatefulSet has that server, has none, or could not be read", () => {
+    const history = historyOf([...MIGRATION, ...ROLLBACK]);
+    for (const replicas of [3, 0, undefined])
+      assert.doesNotMatch(
+        JSON.stringify(remainingCopies(history, configOf(), claimsWith(), { replicas })),
+        /"delete","pvc"/,
+      );
   });
 
   it("are what the cleanup has reported, and the Raft stores on the followers' original claims", () => {
@@ -151,7 +160,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
       mkdirSync(dirname(join(data, path)), { recursive: true });
       writeFileSync(join(data, path), "x");
     }
-    const copy = remainingCopies(historyOf(SECOND), configOf(), claimsWith(), data).find(
+    const copy = remainingCopies(historyOf(SECOND), configOf(), claimsWith(), { dataAt: data }).find(
       ({ kind }) => kind === "rolled-back",
     );
     const args = textsAt(copy?.commands[0], "args");

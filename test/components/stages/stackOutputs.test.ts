@@ -2,8 +2,9 @@ import assert from "node:assert/strict";
 import { mock } from "node:test";
 import * as pulumi from "@pulumi/pulumi";
 import { stepsForConfig } from "../../../components/run/plan";
-import { readEvidence } from "../../../components/stages/stackOutputs";
+import { dutiesOutput, readEvidence } from "../../../components/stages/stackOutputs";
 import {
+  BATCH,
   configOf,
   JOURNAL,
   journalOf,
@@ -11,6 +12,8 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { landed } from "../../support/fixtures/movedStates";
+import { cronJobOf, onDataVolume } from "../../support/fixtures/storeFixtures";
 
 describe("a stage that Pulumi's state records as passed", () => {
   const errors: string[] = [];
@@ -57,5 +60,16 @@ describe("a stage that Pulumi's state records as passed", () => {
     const evidence = await evidenceIn(standaloneFixture(), "backup", ["network", "backup"]);
     assert.deepEqual(evidence, { format: 1, runId: "run-1", stages: {} });
     assert.deepEqual(errors, []);
+  });
+});
+
+describe("the output whatYouMustDo", () => {
+  it("has the open tasks, whose kubectl commands name the context", async () => {
+    const fixture = landed().patch(`${BATCH}/cronjobs/tar`, cronJobOf(onDataVolume(true)));
+    fixture.kube.config.currentContext = "eu";
+    const gate = await fixture.gate(configOf({ stage: "land" }));
+    const { whatYouMustDo } = dutiesOutput({ ...gate, kube: fixture.kube, journal: [] }, pulumi.output(true));
+    const lines = await new Promise<string[]>((resolve) => whatYouMustDo!.apply(resolve));
+    assert.match(lines.join("\n"), /Still to do:[^]+kubectl --context eu -n openbao patch cronjob tar /);
   });
 });

@@ -1,4 +1,4 @@
-import { labelsAt, nameOf, textAt } from "../../../cluster/fields";
+import { labelsAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
 import type { JournalEntry } from "../../../cluster/journal";
 import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
@@ -28,5 +28,8 @@ export async function readRemainingCopies(
     createdAt: textAt(claim, "metadata", "creationTimestamp"),
     annotations: labelsAt(claim, "metadata", "annotations"),
   }));
-  return remainingCopies(history, config, claims, ownVolumes(set).find(({ name }) => name === "data")?.at);
+  return remainingCopies(history, config, claims, {
+    replicas: numberAt(set, "spec", "replicas"),
+    dataAt: ownVolumes(set).find(({ name }) => name === "data")?.at,
+  });
 }
