@@ -57,7 +57,10 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
     ...removeIgnoreRules(facts),
     ...removeCopies,
     ...removeKeyCopies(facts, config),
-    ...unreadParts([monitoring, workloads, jobsUnread, syncOwners, copies, keyCopies]),
+    ...unreadParts(
+      [monitoring, workloads, jobsUnread, syncOwners, copies, keyCopies],
+      facts.volumeUsers.unread,
+    ),
   ];
 }
 
@@ -99,8 +102,11 @@ function removeKeyCopies({ keyCopies }: TaskFacts, { keySecret }: MigrationConfi
 }
 
 /** A part that could not be read must not look like a task that is done. */
-function unreadParts(parts: readonly (Observed<unknown> | undefined)[]): OpenTask[] {
-  const reasons = new Set(parts.flatMap((one) => (one?.known === false ? one.why : [])));
+function unreadParts(
+  parts: readonly (Observed<unknown> | undefined)[],
+  more: readonly string[] = [],
+): OpenTask[] {
+  const reasons = new Set([...parts.flatMap((one) => (one?.known === false ? one.why : [])), ...more]);
   if (reasons.size === 0) return [];
   const text = `This list may be incomplete, because a read has failed (${[...reasons].join("; ")}). Check what ${docsPath("day-after.md#what-is-still-to-do")} lists.`;
   return [{ text, fix: [] }];

@@ -35,7 +35,7 @@ export function unscrapedServers(
       snippetOf(stringify(copyForAll(monitor, usesToken), { version: "1.1", lineWidth: 0 })),
       usesToken
         ? `With a token, a sealed server refuses the scrape, and a standby answers with the active server's metrics. So the copy keeps only one metric, and your alert for a sealed server must be up{job="${job}"} == 0. Keep the original for the other metrics.`
-        : `Its metrics have the label job="${job}". After stage land, ${monitor.isOfChart ? `turn the original off (Helm value ${SWITCH})` : "remove the original"}, or a server is counted twice.`,
+        : `Its metrics have the label job="${job}". After stage land, and once Prometheus shows the new targets, ${monitor.isOfChart ? `turn the original off (Helm value ${SWITCH})` : "remove the original"}, or a server is counted twice.`,
       `See ${docsPath(MONITORING_PAGE)}.`,
     ],
   };

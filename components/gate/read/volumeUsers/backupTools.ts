@@ -16,7 +16,7 @@ export interface ToolObjects {
 const COPIES = "copies the data volume";
 const RUNS = "runs a command in the server's pod";
 export const K8UP_BACKUP = /^k8up\.(?:io|syn\.tools)\/backup$/;
-const VELERO_VOLUMES = "backup.velero.io/backup-volumes";
+export const VELERO_VOLUMES = "backup.velero.io/backup-volumes";
 
 /** The annotations that ask for a backup. Without `value`, every value does. */
 const ANNOTATIONS: readonly {

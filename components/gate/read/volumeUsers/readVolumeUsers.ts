@@ -17,7 +17,7 @@ export interface VolumeUsersView {
    * The pods of Jobs do not count, because they end, and the migration suspends CronJobs.
    */
   readonly writingPods: readonly string[];
-  /** What could not be read, such as "the CronJobs". Its users are missing from the list. */
+  /** Why a read has failed, whose users are missing from the list. Reads that the Role forbids do not count. */
   readonly unread: readonly string[];
 }
 
@@ -39,20 +39,17 @@ export async function readVolumeUsers(reader: Reader, started: Started = {}): Pr
   const near = (api: string, rest: string): string => `${api}/namespaces/${namespace}/${rest}`;
   const get = (what: string, path: string): Pending<unknown> =>
     reader.read(what, (kube) => kube.find<KubeObject>(path));
-  const note = async <T>(what: string, read: Pending<T>): Promise<T | undefined> => {
+  const note = async <T>(read: Pending<T>): Promise<T | undefined> => {
     const seen = await read;
-    if (!seen.known) unread.add(what);
+    if (!seen.known && seen.failure !== "forbidden") unread.add(seen.why);
     return valueOr(seen, undefined);
   };
   const list = async (what: string, path: string, read?: Pending<readonly unknown[]>) =>
-    (await note(what, read ?? mapObserved(get(what, path), what, (all) => listAt(all, "items")))) ?? [];
+    (await note(read ?? mapObserved(get(what, path), what, (all) => listAt(all, "items")))) ?? [];
 
   const [set, pods, cronJobs, claims, k8upSchedules, replicationSources, veleroSchedules] = await Promise.all(
     [
-      note(
-        "the StatefulSet",
-        started.set ?? get("the StatefulSet", near("/apis/apps/v1", `statefulsets/${release}`)),
-      ),
+      note(started.set ?? get("the StatefulSet", near("/apis/apps/v1", `statefulsets/${release}`))),
       list("the pods", near("/api/v1", "pods"), started.podObjects),
       list("the CronJobs", near("/apis/batch/v1", "cronjobs"), started.cronJobs),
       list("the PersistentVolumeClaims", near("/api/v1", "persistentvolumeclaims"), started.claims),
@@ -66,7 +63,7 @@ export async function readVolumeUsers(reader: Reader, started: Started = {}): Pr
     if (kind !== "configmaps") return {};
     const what = `the ConfigMap ${clean(name)}`;
     const path = near("/api/v1", `configmaps/${encodeURIComponent(name)}`);
-    if (!configMaps.has(name)) configMaps.set(name, note(what, get(what, path)));
+    if (!configMaps.has(name)) configMaps.set(name, note(get(what, path)));
     return dataIn(kind, await configMaps.get(name));
   };
   const objects = { set, pods, cronJobs, claims };

@@ -4,7 +4,7 @@ import { keepRest, VALUES } from "../../../chart/values";
 import { docsPath, kubectl, type Command } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { clean } from "../../../text/text";
-import { K8UP_BACKUP } from "./backupTools";
+import { K8UP_BACKUP, VELERO_VOLUMES } from "./backupTools";
 import { copyReplicationSource, copyWorkload, destinationOfCopy, unsharedClaims } from "./copyCommands";
 import type { VolumeUsersView } from "./readVolumeUsers";
 import {
@@ -71,6 +71,9 @@ function dataFinding(source: Source, { release, replicas }: MigrationConfig): Fi
       const { effect, key, on } = source;
       const found = `${effect} (annotation ${key})`;
       if (on === "claim" && K8UP_BACKUP.test(key)) return optOut(found, key);
+      // The list may also name the audit volume, which no snapshot contains.
+      if (key === VELERO_VOLUMES)
+        return finding(found, "remove only data from that list, in your Helm values and on the pods");
       const objects = {
         claim: ["pvc", ...claims],
         pod: ["pod", ...ordinalsUpTo(replicas).map((ordinal) => `${release}-${ordinal}`)],

@@ -96,8 +96,8 @@ async function reachOf(volume: Volume, workload: Workload, search: Search): Prom
   const pod = at(workload.template, "spec");
   const all = ordinalsUpTo(replicas);
   const scripts = workload.kind === "CronJob" ? await readScripts(pod, search.read) : [];
-  // A CronJob that takes a Raft snapshot may only store the snapshot on the volume.
-  if (scripts.some(({ text }) => takesSnapshot(text))) return undefined;
+  // A CronJob that takes a Raft snapshot may only store the snapshot on the data volume.
+  if (volume === "data" && scripts.some(({ text }) => takesSnapshot(text))) return undefined;
   const mounted = all.filter((ordinal) => claimUse(pod, claimName(volume, release, ordinal)) !== undefined);
   if (mounted.length > 0) return { access: "mount", servers: mounted };
 
@@ -105,7 +105,9 @@ async function reachOf(volume: Volume, workload: Workload, search: Search): Prom
   for (const script of scripts.filter(({ text }) => /\bkubectl\b/.test(text))) {
     const variables = await readVariables(script.container, search.read);
     const namesFolder = [script.text, ...variables.values()].some((text) => text.includes(folder));
-    const readsLog = volume === "audit" && /\bkubectl\b[^\n|;&]*\slogs\s/.test(script.text);
+    const readsLog =
+      volume === "audit" &&
+      logsCommands(script.text).some((one) => one.includes(release) || one.includes("$"));
     if (!namesFolder && !readsLog) continue;
     const access = namesFolder ? "exec" : "logs";
     if (volume === "data") return { access, servers: all };
@@ -118,6 +120,11 @@ async function reachOf(volume: Volume, workload: Workload, search: Search): Prom
       return { access, servers: [0] };
   }
   return undefined;
+}
+
+/** Returns what follows `logs` in each call of kubectl. */
+function logsCommands(script: string): string[] {
+  return [...script.matchAll(/\bkubectl\b[^\n|;&]*?\slogs\s([^\n|;&]*)/g)].map(([, rest = ""]) => rest);
 }
 
 /** Returns true if `other` has the name that the fix gives a copy, or runs the same programs apart from numbers. */
@@ -158,8 +165,11 @@ async function describe(
       volume === "data" &&
       kind !== "CronJob" &&
       podUse(template, claimName(volume, search.config.release, 0)) === "writes",
+    // A script may print the server's log only when its real work has failed, and copies would repeat that work.
     isCopyable:
-      Object.hasOwn(WORKLOAD_APIS, kind) && (await followsPodName(volume, workload, access, search)),
+      access !== "logs" &&
+      Object.hasOwn(WORKLOAD_APIS, kind) &&
+      (await followsPodName(volume, workload, access, search)),
     namesPod: new RegExp(firstPodPattern(search.config.release)).test(JSON.stringify(pod ?? {})),
     // The copy of a StatefulSet gets claims of its own from the claim templates.
     claims: claims.filter((one) => kind !== "StatefulSet" || !one.claim.startsWith(`${one.volume}-${name}-`)),

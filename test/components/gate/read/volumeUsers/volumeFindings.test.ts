@@ -106,6 +106,11 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     assert.deepEqual(await adviceFor({ ...one, [`${BATCH}/cronjobs/third`]: cronJobOf(onAudit(2)) }), []);
   });
 
+  it("is not excused by also taking a Raft snapshot", async () => {
+    const script = "bao operator raft snapshot save /tmp/a; cat /logs/audit.log";
+    assert.equal((await adviceFor({ [EXPORT]: cronJobOf(onAudit(0, script)) })).length, 1);
+  });
+
   it("is not excused by the copies of another workload", async () => {
     const copies = [0, 1, 2].map(
       (n) => [`${BATCH}/cronjobs/rotate-${n}`, cronJobOf(onAudit(n, "logrotate"))] as const,
@@ -195,6 +200,13 @@ describe("a CronJob that reads the first server's audit log with kubectl", () =>
     ]);
     const copies = [1, 2].map((n) => [`${EXPORT}-${n}`, running(READ.replace("-0", `-${n}`))] as const);
     assert.deepEqual(await adviceFor({ [EXPORT]: running(READ), ...Object.fromEntries(copies) }), []);
+  });
+
+  it("is not copied for printing the server's log, and is not found for printing another pod's", async () => {
+    const work = "kubectl exec openbao-0 -- bao write -f database/rotate-root/db";
+    assert.deepEqual(await adviceFor({ [EXPORT]: running(`${work}; kubectl logs deploy/app`) }), []);
+    const [advice] = await adviceFor({ [EXPORT]: running(`${work} || kubectl logs openbao-0`) });
+    assert.deepEqual(advice?.commands, []);
   });
 
   it("is also found if it reads the container's log, or names the StatefulSet", async () => {
@@ -290,12 +302,24 @@ describe("the advice about users of the first server's data claim", () => {
     );
   });
 
-  it("says which read was forbidden, and keeps the other findings", async () => {
-    const fixture = clusterWith({ [EXPORT]: cronJobOf(onDataVolume(true)) });
-    fixture.kube.answer("get", SOURCES, () => {
-      throw new KubeError("forbidden", 403, "Forbidden");
-    });
-    const { users, unread } = await viewOf(fixture);
-    assert.deepEqual([users.length, unread], [1, ["VolSync's ReplicationSources"]]);
+  it("does not remove Velero's whole list of volumes, which may name the audit volume", async () => {
+    const metadata = { annotations: { "backup.velero.io/backup-volumes": "data,audit" } };
+    const [advice, ...more] = await adviceFor({ [STATEFUL_SET]: { spec: { template: { metadata } } } });
+    assert.match(advice!.text, /remove only data from that list/);
+    assert.deepEqual([advice!.commands, more], [[], []]);
+  });
+
+  it("says why a read has failed unless it was forbidden, and keeps the other findings", async () => {
+    for (const [status, reasons] of [
+      [403, []],
+      [500, ["refused"]],
+    ] as const) {
+      const fixture = clusterWith({ [EXPORT]: cronJobOf(onDataVolume(true)) });
+      fixture.kube.answer("get", SOURCES, () => {
+        throw new KubeError("refused", status, "Planted");
+      });
+      const { users, unread } = await viewOf(fixture);
+      assert.deepEqual([users.length, unread], [1, reasons]);
+    }
   });
 });
