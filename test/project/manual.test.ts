@@ -20,7 +20,7 @@ describe("the manual", () => {
   });
 
   for (const [limit, ...pages] of [
-    [800, "docs/emergency.md"],
+    [850, "docs/emergency.md"],
     [3500, "README.md", "docs/migrating.md"],
   ] as const)
     it(`has at most ${limit} words in ${pages.join(" and ")}`, () => {

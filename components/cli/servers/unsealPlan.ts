@@ -127,9 +127,10 @@ function actionFor(
   if (answer?.known === true) {
     const { initialized, migrating } = answer.value.seal;
     // An empty Raft node reports that it is initialised as soon as a leader has answered its request to join.
-    const mayRecover = initialized
-      ? migrating !== true && unsealMethodIn(facts, config) === "itself"
-      : valueOr(facts.statefulSet, undefined)?.replicas !== 1;
+    const mayRecover =
+      initialized && finding.state !== "empty"
+        ? migrating !== true && unsealMethodIn(facts, config) === "itself"
+        : valueOr(facts.statefulSet, undefined)?.replicas !== 1;
     return mayRecover ? "wait" : "leave";
   }
   const waitingFor = valueOr(facts.pods, []).find((one) => one.name === pod && !one.terminating)?.waitingFor;

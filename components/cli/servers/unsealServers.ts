@@ -123,9 +123,11 @@ function nextSealedServer(
       if (action === "unseal" && seal !== undefined) return { value: { pod, seal } };
     }
     if (pending.length === 0 && diagnosis.served === true) return { value: undefined };
+    if (diagnosis.staysDown === true) throw refusalFor([diagnosis], "F43");
     findings =
       pending.length === 0 ||
       diagnosis.state === "cut-off" ||
+      (diagnosis.state === "lost-quorum" && failed.size === 0) ||
       (diagnosis.needsNoRun === true && failed.size === 0)
         ? [diagnosis]
         : pending.map(({ finding }) => finding);

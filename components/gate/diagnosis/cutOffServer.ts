@@ -27,7 +27,8 @@ export function cutOffServer(facts: StatusFacts, config: MigrationConfig): Findi
       ],
     );
   for (const [pod, { failures, seeksLeader }] of Object.entries(logs)) {
-    const isOutside = seeksLeader || sealOf(pod)?.initialized === false;
+    // Without a leader, a standby redirects a request to join to the former leader, whose address may be gone.
+    const isOutside = seeksLeader || (leader !== undefined && sealOf(pod)?.initialized === false);
     // A request to a server that is sealed or down fails for that reason.
     const peers =
       leader === undefined ? Object.keys(logs).filter((one) => sealOf(one)?.sealed === false) : [leader];

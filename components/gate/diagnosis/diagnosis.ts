@@ -15,12 +15,14 @@ import {
 } from "./earlyValues";
 import { withFailingSetup } from "./failingSetup";
 import type { Diagnosis, Finding } from "./finding";
+import { lostQuorum } from "./lostQuorum";
 import { nextStartOf } from "./nextStart";
 import { noLeader } from "./noLeader";
 import { oldValues } from "./oldValues";
 import { diagnosePod } from "./podDiagnosis";
 import { revertChange } from "./revertChange";
 import { secondStore } from "./secondStore";
+import { splitCluster } from "./splitCluster";
 import { phaseOf } from "../../run/phase";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
 import { unblockedEvidence } from "../deliveries/argocd/pausedApplication";
@@ -96,6 +98,7 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
       : [],
   );
   return (
+    splitCluster(facts, config) ??
     hanging ??
     cutOffServer(facts, config) ??
     first ?? {
@@ -137,7 +140,8 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: re
   if (silent !== undefined && (since === undefined || !isStarting(facts)))
     return { ...(hanging ?? silent), served: null };
   const [main] = findings;
-  const blocked = hanging?.state === "hanging" ? hanging : cutOffServer(facts, config);
+  const lost = since === undefined && !sealIsChanging(facts) ? lostQuorum(facts, config) : undefined;
+  const blocked = hanging?.state === "hanging" ? hanging : (lost ?? cutOffServer(facts, config));
   if (blocked !== undefined) return { ...blocked, served: false, ...(since && { since }) };
   const restart = cutoverRestart(facts, config, main);
   if (restart !== undefined) return { ...restart, served: false, since };

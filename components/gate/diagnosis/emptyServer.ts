@@ -5,6 +5,7 @@ import { docsPath, kubectl } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import type { SealStatus } from "../../openbao/openBaoStatus";
+import { isLost, raftStores } from "../derived/raftStores";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { evidenceOf, troubleOf } from "./evidence";
@@ -35,20 +36,36 @@ export function emptyServer(
     remedy,
   });
   const isOnOtherStorage = valueOr(facts.renderedStorage, seal.storageType) !== seal.storageType;
-  const mayJoin = storage === "raft" && !isOnOtherStorage && valueOr(facts.pods, []).length > 1;
+  const others = raftStores(facts, config).filter((store) => !isLost(store));
+  const mayJoin = storage === "raft" && !isOnOtherStorage && others.length > 0;
   if (mayJoin && next.opensStore !== false)
-    return finding(
-      [
-        "A Raft node without data joins the other nodes by itself. Its log says why it has not:",
-        showLog(pod.name, "current"),
-      ],
-      evidenceOf(troubleOf(facts, pod.name)),
-    );
+    return {
+      ...finding(waitForJoin(pod.name), evidenceOf(troubleOf(facts, pod.name))),
+      ...(others.every(({ kind }) => kind !== "data") && { warning: DO_NOT_INITIALISE }),
+    };
   if (next.opensStore !== false && !isOnOtherStorage)
     return { ...finding(findStore(facts, pod), [whyStoreIsMissing(facts)]), warning: DO_NOT_INITIALISE };
   return finding(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config), [
     "A server starts empty when the type of its storage has changed. It deletes nothing, so the data is still where it was.",
   ]);
+}
+
+/** Diagnoses a server without data that has begun to join a leader which is now gone. The key would make it hang. */
+export function joiningServer(pod: string): Finding {
+  return {
+    state: "empty",
+    cause: `${pod} has no Raft data, and waits for a leader`,
+    warning: DO_NOT_INITIALISE,
+    evidence: [],
+    remedy: waitForJoin(pod),
+  };
+}
+
+function waitForJoin(pod: string): RemedyPart[] {
+  return [
+    "A Raft node without data joins the other nodes by itself. Its log says why it has not:",
+    showLog(pod, "current"),
+  ];
 }
 
 /**

@@ -6,6 +6,8 @@ import type { RemedyPart } from "../../config/remedy";
  * - `hanging`: the server runs, but is known to answer nobody.
  * - `cut-off`: the server answers, but cannot exchange Raft's messages with the other servers.
  * - `empty`: the server runs, but has found no initialised store.
+ * - `lost-quorum`: so many servers have lost their Raft data that the others cannot elect a leader.
+ * - `split`: the servers belong to different Raft clusters.
  * - `stopped`: this program has stopped or sealed the server, and has not finished yet.
  * - `breaks-on-restart`: the server is available, but its next pod would not open the store.
  * - `no-endpoint`: the server is available, but not through the Service for the active node.
@@ -23,6 +25,8 @@ export type DiagnosedState =
   | "not-running"
   | "empty"
   | "no-leader"
+  | "lost-quorum"
+  | "split"
   | "stopped"
   | "breaks-on-restart"
   | "no-endpoint"
@@ -51,6 +55,8 @@ export interface Finding {
   readonly hangs?: true;
   /** Set if the server continues without a restart once the cause is removed. */
   readonly endsByItself?: true;
+  /** Set if neither time nor an unseal key can give the cluster a leader. */
+  readonly staysDown?: true;
   /** Set if a server's post-unseal setup fails. No run can remove that cause, so the remedy applies during a run, too. */
   readonly failsSetup?: true;
 }

@@ -81,7 +81,7 @@ export function serverOnLostNode(facts: StatusFacts, { name, node }: PodView): F
     ],
     remedy: [
       ...(isReplaced ? restartClients : []),
-      `Bring the node back, or see ${docsPath("troubleshooting.md#a-server-hangs")} if it is gone for good. This shows its state:`,
+      `Its volume may be intact, so delete no claim. Bring the node back, or move the server as ${docsPath("day-after.md#a-dead-node")} describes. This shows the node's state:`,
       kubectl(["describe", "node", node], "cluster"),
     ],
   };

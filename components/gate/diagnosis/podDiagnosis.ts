@@ -9,7 +9,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { unsealMethodIn } from "../derived/seal";
 import { crashingServer } from "./crashingServer";
-import { emptyServer } from "./emptyServer";
+import { emptyServer, joiningServer } from "./emptyServer";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { hangingServer, serverOnLostNode } from "./hangingServer";
@@ -19,6 +19,7 @@ import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePo
 import { revertChange } from "./revertChange";
 import { silentServer } from "./silentServer";
 import { hasLanded, phaseIn } from "../derived/progress";
+import { waitsToJoin } from "../derived/raftStores";
 import { activePod } from "../read/server/readServers";
 
 /** Returns what is wrong with the pod, or undefined if its server is initialised and unsealed. */
@@ -36,11 +37,11 @@ function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): F
   const pod = valueOr(facts.pods, []).find((one) => one.name === name);
   const answer = facts.servers[name];
   if (pod === undefined) return missingPod(facts, config, name);
-  if (answer?.known === true) {
-    const { seal } = answer.value;
-    if (!seal.initialized) return emptyServer(facts, config, pod, seal);
-    return seal.sealed ? sealedServer(facts, config, pod, seal) : undefined;
-  }
+  const seal = answer?.known === true ? answer.value.seal : undefined;
+  if (seal?.initialized === false) return emptyServer(facts, config, pod, seal);
+  if (activePod(facts.servers) === undefined && waitsToJoin(facts, name)) return joiningServer(name);
+  if (answer?.known === true)
+    return answer.value.seal.sealed ? sealedServer(facts, config, pod, answer.value.seal) : undefined;
   const isEvicted = pod.terminating && activePod(facts.servers) === undefined;
   if (pod.isOnLostNode && !isEvicted) return serverOnLostNode(facts, pod);
   if (pod.phase !== "Running" || pod.terminating) return notRunning(facts, config, pod);

@@ -8,8 +8,10 @@ import type { RemedyPart } from "../../config/remedy";
 import { requestedRollbackMode } from "../../config/rollbackMode";
 import { baoInPod } from "../../openbao/tlsOptions";
 import { rollbackState, currentRollbackMode } from "../../run/rollbackState";
+import { waitsToJoin } from "../derived/raftStores";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { activePod } from "../read/server/readServers";
 import type { Finding } from "./finding";
 import { describeKeyFile } from "../../openbao/keys/keyFile";
 
@@ -48,8 +50,9 @@ export function serversToUnseal(facts: StatusFacts, config: MigrationConfig): Se
     valueOr(facts.statefulSet, undefined)?.copiesAtStart === true ||
     (journal.some(isEntryOf("stop", "act")) && rollbackState(journal).underWay);
   const filesAreAbandoned = mayBeCopied && !journal.some(isEntryOf("rollback-values", "done", "found"));
+  const hasLeader = activePod(facts.servers) !== undefined;
   return Object.entries(facts.servers).flatMap(([pod, answer]) => {
-    if (!answer.known) return [];
+    if (!answer.known || (!hasLeader && waitsToJoin(facts, pod))) return [];
     const { initialized, sealed, threshold, progress, recoverySeal, migrating, storageType } =
       answer.value.seal;
     const takesShares = initialized && sealed && threshold > 0 && recoverySeal !== true && migrating !== true;

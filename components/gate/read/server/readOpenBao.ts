@@ -23,6 +23,8 @@ export interface NodeStatus {
   /** The HTTP status of sys/health: 200 active, 429 standby, 503 sealed, 501 uninitialised. */
   readonly health: number;
   readonly isLeader: boolean;
+  /** The last Raft index that the node has applied, and the last in its log. A sealed node reveals neither. */
+  readonly raftIndex?: { readonly applied: number; readonly last: number };
   /** Present for a standby that answers reads itself, instead of forwarding them to the leader. */
   readonly answersReads?: true;
   /**
@@ -89,10 +91,14 @@ export async function nodeStatus(bao: StatusClient): Promise<NodeStatus> {
     bao.request("GET", "/v1/sys/leader"),
   ]);
   const mayAnswerReads = health.status === 429 && hasStandbyReads(seal.version);
+  const applied = numberAt(leader.body, "raft_applied_index");
+  // Despite its name, this field is the end of the node's log.
+  const last = numberAt(leader.body, "raft_committed_index");
   return {
     seal: truncateFields(seal),
     health: numberAt(health, "status") ?? 0,
     isLeader: leader.status === 200 && booleanAt(leader.body, "is_self") === true,
+    ...(applied !== undefined && last !== undefined && { raftIndex: { applied, last } }),
     ...(mayAnswerReads && (await answersReads(bao)) && { answersReads: true }),
     ...(health.certificateNames !== undefined && {
       certificateNames: health.certificateNames.slice(0, MAX_NAMES),

@@ -6,7 +6,7 @@ import { logEntries } from "../../../server/logEntries";
 import { READ_LINES } from "../../../server/podTrouble";
 import { known, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
-import type { ServerAnswers } from "./readServers";
+import { hasTimedOut, type ServerAnswers } from "./readServers";
 
 /** Raft and retry_join repeat a failed request within this time, so an older line describes no present fault. */
 const RECENT_SECONDS = 45;
@@ -15,17 +15,22 @@ const START_BYTES = 128 * 1024;
 const FAILED_REQUEST = /failed to (?:heartbeat to|make requestVote RPC|get raft challenge)/;
 const FOUND_LEADER = /entering (?:follower|leader) state/;
 const FAILED_ELECTION = /Election timeout reached/;
+/** Only a server without Raft data logs these lines. */
+const LACKS_DATA = /failed to retry join raft cluster|security barrier not initialized/;
+const HAS_DATA = /successfully joined the raft cluster|security barrier initialized|vault is unsealed/;
 
 export interface PeerLog {
   /** The newest line about a failed request to each other server, by pod name. Secrets are removed. */
   readonly failures: Readonly<Record<string, string>>;
   /** True if the server has called an election in vain, and has not heard from a leader since. */
   readonly seeksLeader: boolean;
+  /** True if the server has no Raft data, and has not joined a leader yet. */
+  readonly triesToJoin: boolean;
   /** Present if the server could not open its cluster port, because it was in use. */
   readonly takenPort?: { readonly port: string; readonly line: string };
 }
 
-/** The logs of the servers that answer, by pod name. */
+/** The logs of the servers that answer or hang, by pod name. */
 export type PeerLogs = Readonly<Record<string, PeerLog>>;
 
 /** Returns true if the server's log shows that it takes no part in the quorum, although it may be unsealed. */
@@ -43,7 +48,7 @@ export async function readPeerLogs(
   const names = pods.map(({ name }) => name);
   return reader.read("the servers' logs", async (kube) => {
     const entries = pods
-      .filter(({ name }) => answers[name]?.known === true)
+      .filter(({ name }) => answers[name]?.known === true || hasTimedOut(answers[name]))
       .map(async ({ name, container }) => {
         const read = (query: Record<string, string>): Promise<string> => {
           const path = `${podsPath(reader.config.namespace)}/${name}/log`;
@@ -54,10 +59,10 @@ export async function readPeerLogs(
           read({ sinceSeconds: String(RECENT_SECONDS), tailLines: READ_LINES }),
         ]);
         const peers = names.filter((one) => one !== name);
-        return [
-          name,
-          { ...summarise(logEntries(recent), peers), ...findTakenPort(start.split("\n")) },
-        ] as const;
+        const log: PeerLog = { ...summarise(logEntries(recent), peers), ...findTakenPort(start.split("\n")) };
+        // The failed requests of a server that hangs say nothing about the network.
+        const ofHanging: PeerLog = { failures: {}, seeksLeader: false, triesToJoin: log.triesToJoin };
+        return [name, hasTimedOut(answers[name]) ? ofHanging : log] as const;
       });
     return Object.fromEntries(await Promise.all(entries));
   });
@@ -73,6 +78,7 @@ function summarise(lines: readonly string[], peers: readonly string[]): PeerLog 
   return {
     failures: Object.fromEntries(failures),
     seeksLeader: lastOf(FAILED_ELECTION) > lastOf(FOUND_LEADER),
+    triesToJoin: lastOf(LACKS_DATA) > lastOf(HAS_DATA),
   };
 }
 

@@ -100,7 +100,7 @@ export async function readEach(
   return answers;
 }
 
-function hasTimedOut(answer: ServerAnswer | undefined): boolean {
+export function hasTimedOut(answer: ServerAnswer | undefined): boolean {
   return answer?.known === false && answer.requestFailure?.kind === "timeout";
 }
 

@@ -30,6 +30,8 @@ import { activePod, type ServerAnswers } from "./readServers";
 export interface NextPodView {
   /** The volume that contains the path of the storage block. Absent if that path is deleted with the pod. */
   readonly storeVolume?: string;
+  /** The path of the storage block. */
+  readonly storePath?: string;
   /** True if the server reads further config files, which may override the storage block of the ConfigMap. */
   readonly hasFurtherConfig?: boolean;
   /** True if the listener that this program reaches uses TLS. */
@@ -151,6 +153,7 @@ function nextPodView(map: KubeObject, set: KubeObject | undefined): NextPodView 
   const seal = ifUnderstood(() => autoUnsealOf(text));
   return {
     ...(place?.mount && place.on !== "pod" && { storeVolume: place.mount.name }),
+    ...(path !== undefined && { storePath: clean(path) }),
     ...(set && { hasFurtherConfig: hasFurtherConfig(set) }),
     ...(tls && { hasTls: tls.enabled }),
     ...(mixed && { mixedTls: mixed }),

@@ -1,0 +1,148 @@
+// Diagnoses a Raft cluster that cannot elect a leader, because servers have lost their data.
+import { isForward } from "../../cluster/journal";
+import { docsPath, quoteForShell } from "../../config/commands";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { RemedyPart, Snippet } from "../../config/remedy";
+import { followersHaveJoined } from "../derived/progress";
+import { isLost, raftStores, type RaftStore } from "../derived/raftStores";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import type { Finding } from "./finding";
+import { nextStartOf } from "./nextStart";
+import { diagnosePod } from "./podDiagnosis";
+
+type Survivor = Extract<RaftStore, { kind: "data" }>;
+
+const KEEP_EVERYTHING =
+  "Do not delete a claim or restore a snapshot. DO NOT INITIALISE A SERVER, and stop any Job or operator that would.";
+
+/**
+ * Returns a finding if too many servers have lost their data for a quorum, or if an empty server keeps Kubernetes from
+ * starting those that the quorum needs. Call it only if no server is active, and none may be.
+ */
+export function lostQuorum(facts: StatusFacts, config: MigrationConfig): Finding | undefined {
+  if (!allHaveJoined(facts, config) || nextStartOf(facts).opensStore === false) return undefined;
+  const stores = raftStores(facts, config);
+  const quorum = Math.floor(stores.length / 2) + 1;
+  const lost = stores.filter(isLost);
+  const survivors = stores.filter((store) => store.kind === "data");
+  const held = stores.filter(({ kind }) => kind === "held-back");
+  const isQuorumLost = stores.length - lost.length < quorum;
+  const isBlocked = held.length > 0 && survivors.length < quorum;
+  if (lost.length === stores.length || !(isQuorumLost || isBlocked)) return undefined;
+  const logs = valueOr(facts.peerLogs, undefined);
+  // A server that has just been recovered is the only voter, and needs a moment to elect itself.
+  const staysDown =
+    stores.every(({ kind }) => kind !== "unknown") &&
+    survivors.every(({ pod }) => logs?.[pod]?.seeksLeader === true);
+  const common = {
+    warning: KEEP_EVERYTHING,
+    evidence: stores.map(describeStore),
+    ...(staysDown && { staysDown }),
+  };
+  if (!isQuorumLost)
+    return {
+      ...common,
+      state: "no-leader",
+      cause: `there is no Raft leader, and an empty server keeps Kubernetes from starting ${namesOf(held)}`,
+      remedy: startHeldPods(facts, config, held),
+    };
+  // Only an unsealed server shows that it cannot lead alone.
+  const isCertain = survivors.some(({ status }) => !status.seal.sealed);
+  return {
+    ...common,
+    state: "lost-quorum",
+    cause: `the quorum is ${isCertain ? "" : "probably "}lost, because ${lost.length} of ${stores.length} servers have no Raft data`,
+    remedy: held.length > 0 ? startHeldPods(facts, config, held) : recover(facts, config, stores),
+  };
+}
+
+/** While steps add or remove voters, a server without data is normal, and does not count for the quorum. */
+export function allHaveJoined(facts: StatusFacts, { replicas }: MigrationConfig): boolean {
+  return !valueOr(facts.journal, []).some(isForward) || followersHaveJoined(facts, replicas);
+}
+
+function describeStore(store: RaftStore): string {
+  const { pod } = store;
+  switch (store.kind) {
+    case "empty":
+      return `${pod} has no Raft data.`;
+    case "no-claim":
+      return `${pod} has no Raft data, because its claim does not exist.`;
+    case "held-back":
+    case "unknown":
+      return `It is not known what claim data-${pod} contains, because its server cannot be asked.`;
+    case "data": {
+      const { seal, raftIndex } = store.status;
+      if (seal.sealed) return `${pod} has Raft data, but does not reveal its index while it is sealed.`;
+      return raftIndex === undefined
+        ? `${pod} has Raft data, but has not reported its index.`
+        : `${pod} has Raft data. It has applied index ${raftIndex.applied}, and its log ends at ${raftIndex.last}.`;
+    }
+  }
+}
+
+function startHeldPods(
+  facts: StatusFacts,
+  config: MigrationConfig,
+  held: readonly RaftStore[],
+): RemedyPart[] {
+  return [
+    `Your data may be intact on the ${held.length === 1 ? "claim" : "claims"} of ${namesOf(held)}. Kubernetes creates a pod only when all earlier ones are ready, and an empty server needs a leader for that. Follow ${docsPath("lost-quorum.md#start-the-pods-that-kubernetes-holds-back")}, with these names:`,
+    variables(facts, config, { HELD: held.map(({ ordinal }) => ordinal).join(" ") }),
+  ];
+}
+
+/** Offers the recovery only when every store is known, because it must start from the newest, and split off no other. */
+function recover(facts: StatusFacts, config: MigrationConfig, stores: readonly RaftStore[]): RemedyPart[] {
+  const survivors = stores.filter((store) => store.kind === "data");
+  const remedyOf = ({ pod }: RaftStore) => diagnosePod(facts, config, pod)?.remedy ?? [];
+  const sealed = survivors.find(({ status }) => status.seal.sealed);
+  if (sealed !== undefined)
+    return [
+      "One intact volume is enough to recover. First unseal the servers that have data, and check the status again.",
+      ...remedyOf(sealed),
+    ];
+  const unknown = stores.find(({ kind }) => kind === "unknown");
+  if (unknown !== undefined)
+    return [
+      `One intact volume is enough to recover, and that of ${unknown.pod} may have the newest data. Get its server running first. If its node is dead, see ${docsPath("day-after.md#a-dead-node")}.`,
+      ...remedyOf(unknown),
+    ];
+  const [newest, ...others] = survivors.toSorted(byNewestData);
+  if (newest === undefined || (others.length > 0 && survivors.some(({ status }) => !status.raftIndex)))
+    return [
+      "It is not known which volume has the newest data until each of these servers reports its index.",
+    ];
+  const path = valueOr(facts.nextPod, undefined)?.storePath;
+  return [
+    others.length === 0
+      ? `Only claim data-${newest.pod} has data, with every write that reached its server.`
+      : `No other claim has newer data than data-${newest.pod}. The recovery sets aside the store of ${namesOf(others)}.`,
+    `To recover from that volume, follow ${docsPath("lost-quorum.md")}, with these names:`,
+    variables(facts, config, { SURVIVOR: newest.pod, ...(path !== undefined && { STORE: path }) }),
+  ];
+}
+
+/** The applied index counts first, because a former leader's log may end with entries that were never committed. */
+function byNewestData(
+  { status: { raftIndex: a } }: Survivor,
+  { status: { raftIndex: b } }: Survivor,
+): number {
+  return (b?.applied ?? 0) - (a?.applied ?? 0) || (b?.last ?? 0) - (a?.last ?? 0);
+}
+
+/** The shell variables that the commands of the manual use. */
+function variables(
+  facts: StatusFacts,
+  { namespace, release }: MigrationConfig,
+  more: Readonly<Record<string, string>>,
+): Snippet {
+  const replicas = String(valueOr(facts.statefulSet, undefined)?.replicas);
+  const values = { NS: namespace, STS: release, REPLICAS: replicas, ...more };
+  return { snippet: Object.entries(values).map(([name, value]) => `${name}=${quoteForShell(value)}`) };
+}
+
+function namesOf(stores: readonly RaftStore[]): string {
+  return stores.map(({ pod }) => pod).join(" and ");
+}
