@@ -66,7 +66,7 @@ function describeStore(store: RaftStore): string {
   const { pod } = store;
   switch (store.kind) {
     case "empty":
-      return `${pod} has no Raft data.`;
+      return `${pod} has no Raft data, and cannot be unsealed without a leader.`;
     case "no-claim":
       return `${pod} has no Raft data, because its claim does not exist.`;
     case "held-back":

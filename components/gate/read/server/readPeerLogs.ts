@@ -6,10 +6,12 @@ import { logEntries } from "../../../server/logEntries";
 import { READ_LINES } from "../../../server/podTrouble";
 import { known, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
-import { hasTimedOut, type ServerAnswers } from "./readServers";
+import { hasTimedOut, type ServerAnswer, type ServerAnswers } from "./readServers";
 
 /** Raft and retry_join repeat a failed request within this time, so an older line describes no present fault. */
 const RECENT_SECONDS = 45;
+/** A server that hangs while it joins also asks itself, so each of its attempts takes 62 s. */
+const HANGING_SECONDS = 90;
 /** A server opens its cluster port once, when it is unsealed, which is near the start of its log. */
 const START_BYTES = 128 * 1024;
 const FAILED_REQUEST = /failed to (?:heartbeat to|make requestVote RPC|get raft challenge)/;
@@ -17,7 +19,7 @@ const FOUND_LEADER = /entering (?:follower|leader) state/;
 const FAILED_ELECTION = /Election timeout reached/;
 /** Only a server without Raft data logs these lines. */
 const LACKS_DATA = /failed to retry join raft cluster|security barrier not initialized/;
-const HAS_DATA = /successfully joined the raft cluster|security barrier initialized|vault is unsealed/;
+const HAS_DATA = /successfully joined the raft cluster|returning from raft join|vault is unsealed/;
 
 export interface PeerLog {
   /** The newest line about a failed request to each other server, by pod name. Secrets are removed. */
@@ -44,7 +46,8 @@ export async function readPeerLogs(
   pods: readonly PodView[],
   answers: ServerAnswers,
 ): Promise<Observed<PeerLogs>> {
-  if (pods.length < 2) return known({});
+  // A single pod may be an empty server that keeps the others from starting.
+  if (pods.length < 2 && !pods.some(({ name }) => mayBeJoining(answers[name]))) return known({});
   const names = pods.map(({ name }) => name);
   return reader.read("the servers' logs", async (kube) => {
     const entries = pods
@@ -54,18 +57,24 @@ export async function readPeerLogs(
           const path = `${podsPath(reader.config.namespace)}/${name}/log`;
           return kube.text(path, { container, ...query }).catch(() => "");
         };
+        const hangs = hasTimedOut(answers[name]);
         const [start, recent] = await Promise.all([
           read({ limitBytes: String(START_BYTES) }),
-          read({ sinceSeconds: String(RECENT_SECONDS), tailLines: READ_LINES }),
+          read({ sinceSeconds: String(hangs ? HANGING_SECONDS : RECENT_SECONDS), tailLines: READ_LINES }),
         ]);
         const peers = names.filter((one) => one !== name);
         const log: PeerLog = { ...summarise(logEntries(recent), peers), ...findTakenPort(start.split("\n")) };
         // The failed requests of a server that hangs say nothing about the network.
         const ofHanging: PeerLog = { failures: {}, seeksLeader: false, triesToJoin: log.triesToJoin };
-        return [name, hasTimedOut(answers[name]) ? ofHanging : log] as const;
+        return [name, hangs ? ofHanging : log] as const;
       });
     return Object.fromEntries(await Promise.all(entries));
   });
+}
+
+function mayBeJoining(answer: ServerAnswer | undefined): boolean {
+  const seal = answer?.known === true ? answer.value.seal : undefined;
+  return hasTimedOut(answer) || (seal?.storageType === "raft" && seal.sealed);
 }
 
 function summarise(lines: readonly string[], peers: readonly string[]): PeerLog {
