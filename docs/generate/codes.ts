@@ -141,7 +141,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
   ],
   F43: [
     "Servers are down or sealed. If that is true of most voters, the cluster has no leader.",
-    "Start the servers, and unseal them with the `unseal` command. Do not delete any volume.",
+    "Start the servers, and unseal them with the `unseal` command. Do not delete any volume. If most servers have lost their data, see docs/lost-quorum.md.",
   ],
   F44: [
     "Port 8201, which Raft uses, is blocked between the servers.",

@@ -8,6 +8,7 @@ import { productionStackTests, reportTests, restartTests } from "./journeys/afte
 import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
 import { faultCampaign } from "./journeys/faultCampaign";
 import { likeProduction } from "./journeys/likeProduction";
+import { lostQuorum } from "./journeys/lostQuorum";
 import { manual } from "./journeys/manual";
 import { copiedPlugin } from "./journeys/plugin";
 import { stagingThenProduction } from "./journeys/stagingThenProduction";
@@ -206,6 +207,13 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     until: "verify",
     tests: copiedPlugin,
     downloads: true,
+  },
+  {
+    name: "lost-quorum",
+    from: "--all",
+    setUp: "docs/lost-quorum.md after two of three volumes are lost, with Helm",
+    until: "land",
+    tests: lostQuorum,
   },
   {
     name: "argocd-undo",

@@ -196,6 +196,20 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     assert.equal(await standby.status("GET", "sys/health?standbyok=true"), 200);
   });
 
+  it("a standby leaves out the CORS headers of the paths that it answers itself", async () => {
+    const origin = "https://portal.example";
+    for (const { api } of [file, raft]) await api.write("sys/config/cors", { allowed_origins: origin });
+    for (const path of ["sys/seal-status", "sys/health", "sys/leader"]) {
+      const allowed = [file.api, raft.clientOf(raft.leader), raft.clientOf(raft.standbys[0]!)].map(
+        async (api) =>
+          (await api.with({ headers: { origin } }).send("GET", path)).headers?.[
+            "access-control-allow-origin"
+          ],
+      );
+      assert.deepEqual(await Promise.all(allowed), [origin, origin, undefined], path);
+    }
+  });
+
   it("only the leader writes the audit entry of a request to a standby", async () => {
     await raft.clientOf(raft.standbys[0]!).write("kv/data/audited", secretOf());
     const writers = raft.servers.filter(({ folder }) => {

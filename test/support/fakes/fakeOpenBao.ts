@@ -39,6 +39,8 @@ export interface FakeServer {
   answersReads?: boolean;
   /** The last Raft index that it has applied. @default 1 */
   applied?: number;
+  /** The last index of its Raft log. @default it is not reported */
+  lastIndex?: number;
   peers?: FakePeer[];
   /** The ids of the nodes that autopilot may not promote to voters. @default autopilot is off */
   held?: Set<string>;
@@ -122,7 +124,14 @@ export class FakeOpenBao implements OpenBao {
           ...(server.certificateNames !== undefined && { certificateNames: server.certificateNames }),
         };
       case "/v1/sys/leader":
-        return { status: 200, body: { is_self: server.isLeader, raft_applied_index: server.applied ?? 1 } };
+        return {
+          status: 200,
+          body: {
+            is_self: server.isLeader,
+            raft_applied_index: server.applied ?? 1,
+            raft_committed_index: server.lastIndex,
+          },
+        };
       case "/v1/sys/storage/raft/configuration":
         return server.peers === undefined
           ? { status: 404, body: { errors: ["unsupported path"] } }

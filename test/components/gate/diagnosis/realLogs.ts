@@ -40,6 +40,11 @@ export const LOGS = {
 2026-12-31T15:42:35.154Z [INFO]  storage.raft: entering candidate state: node="Node at openbao-0.openbao-internal:8201 [Candidate]" term=36
 2026-12-31T15:42:35.311Z [ERROR] storage.raft: failed to make requestVote RPC: target="{Voter openbao-1 openbao-1.openbao-internal:8201}" error="dial tcp 10.98.3.18:8201: i/o timeout" term=36
 `,
+  redirectedToLostLeader: `2027-01-05T16:00:58.013Z [ERROR] core: failed to get raft challenge: leader_addr=http://openbao-0.openbao-internal:8200 error="error during raft bootstrap init call: Put \\"http://10.98.1.25:8200/v1/sys/storage/raft/bootstrap/challenge\\": dial tcp 10.98.1.25:8200: connect: no route to host"
+2027-01-05T16:00:58.013Z [ERROR] core: failed to retry join raft cluster: retry=2s err="failed to get raft challenge"
+`,
+  joined: `2027-01-05T16:01:11.089Z [INFO]  core: successfully joined the raft cluster: leader_addr=http://openbao-0.openbao-internal:8200
+`,
   foundLeader: `2026-12-31T15:31:28.030Z [INFO]  storage.raft: entering follower state: follower="Node at openbao-2.openbao-internal:8201 [Follower]" leader-address= leader-id=
 `,
   withTakenPort: `         Cluster Address: https://openbao-2.openbao-internal:8201
