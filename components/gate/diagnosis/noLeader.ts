@@ -25,8 +25,13 @@ export function noLeader(facts: StatusFacts, config: MigrationConfig, others: re
       state: "no-leader",
       cause: `there is no Raft leader, because only ${unsealed.length} of ${amount(size, "node")} ${unsealed.length === 1 ? "is" : "are"} unsealed`,
       evidence: others.flatMap(({ cause, evidence }) => [`${cause}.`, ...evidence]),
-      // The remedy for a sealed node covers all sealed nodes, and is the quickest way to a quorum.
-      remedy: (others.find(({ state }) => state === "sealed") ?? main).remedy,
+      // The remedy for a sealed node covers all sealed nodes, and is the quickest way to a quorum. An empty node
+      // cannot join until the others have one.
+      remedy: (
+        others.find(({ state }) => state === "sealed") ??
+        others.find(({ state }) => state !== "empty") ??
+        main
+      ).remedy,
     };
   const evidence = others.map(({ cause }) => `${cause}.`);
   // While steps add or remove voters, most nodes can be unsealed although most voters are not.

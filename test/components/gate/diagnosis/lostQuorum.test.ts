@@ -82,7 +82,7 @@ describe("the diagnosis of a lost quorum", () => {
     [["joining", "no pod", "no pod"], "no-leader", / HELD='1 2' /],
     [["hangs joining", "no pod", "no pod"], "no-leader", / HELD='1 2' /],
     [[49, "empty", "no pod"], "no-leader", /not known what claim data-openbao-2 .* HELD=2 /],
-    [[49, "empty", "pending"], "no-leader", /pod openbao-2 is Pending/],
+    [[49, "empty", "pending"], "no-leader", /pod openbao-2 is Pending.*describe pod openbao-2/],
     [[49, "empty", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "no pod"], "no-leader", /npm run unseal/],
