@@ -119,7 +119,7 @@ function recover(facts: StatusFacts, config: MigrationConfig, stores: readonly R
     others.length === 0
       ? `Only claim data-${newest.pod} has data, with every write that reached its server.`
       : `No other claim has newer data than data-${newest.pod}. The recovery sets aside the store of ${namesOf(others)}.`,
-    `To recover from that volume, follow ${docsPath("lost-quorum.md")}, with these names:`,
+    `To recover from that volume with OpenBao's peers.json, follow ${docsPath("lost-quorum.md")}, with these names:`,
     variables(facts, config, { SURVIVOR: newest.pod, ...(path !== undefined && { STORE: path }) }),
   ];
 }

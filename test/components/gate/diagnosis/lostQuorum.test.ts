@@ -10,7 +10,7 @@ import { LOGS, screenOf, threeVoters, withLog } from "./realLogs";
 /** A number is the applied index of an unsealed server. "no pod" keeps the claim. */
 type Server = number | "sealed" | "empty" | "joining" | "hangs joining" | "no pod" | "no claim" | "pending";
 
-const RECOVERY = /SURVIVOR=|To recover from/;
+const RECOVERY = /SURVIVOR=|peers\.json/;
 const HARMFUL = /Allow the TCP ports|The data is intact|lost, restore a snapshot/;
 
 /** Returns a cluster after stage land in which no server is active. */
