@@ -23,7 +23,7 @@ const PLUGIN_TIMEOUT_MS = 120_000;
 
 interface PluginRun {
   readonly credential: Promise<Credential>;
-  /** When the plugin has to run again, in milliseconds since 1970. Undefined while it runs. */
+  /** When the plugin has to run again, in milliseconds since 1970. Undefined while requests wait for it. */
   renewAt?: number;
 }
 
@@ -48,13 +48,16 @@ export function shareCredentialPlugin(config: KubeConfig, timeoutMs = PLUGIN_TIM
   const start = ({ name, exec }: User): Promise<Credential> => {
     const last = runs.get(name);
     const fresh = runPlugin(name, exec as ExecConfig, config, timeoutMs);
-    // The plugin may need the OpenBao that this run has stopped. The API server decides whether the old credential is valid.
-    const run: PluginRun = {
-      credential: fresh.catch((error: Error) => last?.credential ?? Promise.reject(error)),
-    };
+    // The plugin may need the OpenBao that this run has stopped. Requests therefore do not wait for it while the old
+    // credential is valid. If the plugin fails, the API server decides whether an expired one is still good.
+    const run: PluginRun =
+      last !== undefined && (last.renewAt ?? 0) > Date.now()
+        ? { ...last }
+        : { credential: fresh.catch((error: Error) => last?.credential ?? Promise.reject(error)) };
     runs.set(name, run);
     fresh.then(
-      ({ expirationTimestamp: expiry }) => (run.renewAt = expiry ? Date.parse(expiry) : Infinity),
+      ({ expirationTimestamp: expiry }) =>
+        Object.assign(run, { credential: fresh, renewAt: expiry ? Date.parse(expiry) : Infinity }),
       () =>
         last === undefined
           ? runs.delete(name)

@@ -6,10 +6,10 @@ import { numberAt } from "./fields";
 import type { KubeConfig } from "./kubernetesLibrary";
 
 /** A login that expires within this time may end during an outage, which can begin some minutes after the question. */
-export const SOON_MINUTES = 30;
+const SOON_MINUTES = 30;
 
-/** Returns the minutes for which the credential stays valid, or undefined if it does not show that. Never throws. */
-export async function loginMinutes(config: KubeConfig): Promise<number | undefined> {
+/** Returns when the credential expires, in milliseconds since 1970, or Infinity if it does not show that. Never throws. */
+export async function loginExpiry(config: KubeConfig): Promise<number> {
   const options: RequestOptions = {};
   const announced = await config
     .applyToHTTPSOptions(options)
@@ -21,8 +21,13 @@ export async function loginMinutes(config: KubeConfig): Promise<number | undefin
     () => 1000 * (numberAt(JSON.parse(Buffer.from(claims, "base64url").toString()), "exp") ?? NaN),
     () => Date.parse(new X509Certificate(options.cert as string | Buffer).validTo),
   ];
-  const times = readers.map(timeOrNaN).filter(Number.isFinite);
-  return times.length === 0 ? undefined : Math.max(0, Math.floor((Math.min(...times) - Date.now()) / 60_000));
+  return Math.min(...readers.map(timeOrNaN).filter(Number.isFinite));
+}
+
+/** Returns a clause that says how soon the login expires, or undefined if it does not expire soon. */
+export function describeExpiry(expiry: number): string | undefined {
+  const minutes = Math.max(0, Math.floor((expiry - Date.now()) / 60_000));
+  return minutes < SOON_MINUTES ? `your Kubernetes login expires within ${minutes + 1} min` : undefined;
 }
 
 function timeOrNaN(read: () => number): number {

@@ -1,7 +1,7 @@
 // Words what the user may rely on during an outage, and will then not have.
 import { at, nameOf } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
-import { loginMinutes, SOON_MINUTES } from "../../cluster/loginExpiry";
+import { describeExpiry, loginExpiry } from "../../cluster/loginExpiry";
 import type { MigrationConfig } from "../../config/configSchema";
 import { liveServerObjects } from "../../release/edits/liveObject";
 import { clean } from "../../text/text";
@@ -21,12 +21,11 @@ export async function outageNeeds(
 }
 
 async function describeLogin({ config }: KubeReader): Promise<string | undefined> {
-  const minutes = await loginMinutes(config);
-  if (minutes === undefined || minutes >= SOON_MINUTES) return undefined;
-  const expires = `your Kubernetes login expires within ${minutes + 1} min`;
+  const expires = describeExpiry(await loginExpiry(config));
+  if (expires === undefined) return undefined;
   return config.getCurrentUser()?.exec === undefined
     ? `${expires}, and this run cannot renew it. Log in again first`
-    : `${expires}. The run asks your credential plugin again directly before the stop. If that plugin needs this OpenBao, have another kubeconfig ready for a longer outage`;
+    : `${expires}. The run asks your credential plugin again directly before the stop, but may get the same login. If that plugin needs this OpenBao, have another kubeconfig ready for a longer outage`;
 }
 
 /** On Raft, the chart points its routes at the Service for the active node, which has no sealed server. */

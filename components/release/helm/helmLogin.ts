@@ -1,23 +1,23 @@
-// Lets Helm use the Kubernetes credential that this process has. Helm would run the kubeconfig's credential plugin again,
-// which fails during an outage if that plugin needs OpenBao. The credential travels through a Unix socket in a private
+// Lets Helm log in through this process, which keeps its last Kubernetes credential. Helm alone would fail during an
+// outage if the kubeconfig's credential plugin needs OpenBao. The credential travels through a Unix socket in a private
 // folder, so it is in no argument, environment variable or file.
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { pluginCredential } from "../../cluster/credentialPlugin";
 import { kubeConfigFiles } from "../../cluster/kubeConfigFiles";
-import type { KubeConfig } from "../../cluster/kubernetesLibrary";
+import type { Credential, KubeConfig } from "../../cluster/kubernetesLibrary";
 import { record } from "../../openbao/openBaoStatus";
 
 const API_VERSION = "client.authentication.k8s.io/v1";
 const PRINT_SOCKET = 'require("node:net").connect(process.argv[1]).pipe(process.stdout)';
+/** How long a plugin that hangs may prolong the outage, if the kept credential is still valid. */
+const PATIENCE_MS = 5_000;
 
-/**
- * Calls `use` with the environment variables for Helm. There are none unless the user logs in with a plugin alone.
- * @throws PluginError if there is no credential
- */
+/** Calls `use` with the environment variables for Helm. There are none unless the user logs in with a plugin alone. */
 export async function withHelmLogin<T>(
   config: KubeConfig,
   use: (env: NodeJS.ProcessEnv) => Promise<T>,
@@ -26,12 +26,13 @@ export async function withHelmLogin<T>(
   const { exec, extensions: _unused, ...others } = record(config.writtenUsers.get(name));
   const isImpersonation = (key: string): boolean => /^as(?:-|$)/.test(key);
   if (!exec || Object.entries(others).some(([key, value]) => value && !isImpersonation(key))) return use({});
-  const { expirationTimestamp: _expiry, ...status } = (await pluginCredential(config)) ?? {};
-  const server = createServer((socket) =>
-    socket
-      .on("error", () => undefined)
-      .end(JSON.stringify({ apiVersion: API_VERSION, kind: "ExecCredential", status })),
-  );
+  const server = createServer((socket) => {
+    socket.on("error", () => undefined);
+    credentialForHelm(config).then(
+      (status) => socket.end(JSON.stringify({ apiVersion: API_VERSION, kind: "ExecCredential", status })),
+      () => socket.end(),
+    );
+  });
   const folder = mkdtempSync(join(tmpdir(), "openbao-raft-"));
   try {
     const [socket, file] = [join(folder, "login"), join(folder, "kubeconfig")];
@@ -47,4 +48,16 @@ export async function withHelmLogin<T>(
     server.close();
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/**
+ * Runs the plugin, as Helm would at its start and whenever its credential has expired. Returns the kept credential if that fails.
+ * @throws PluginError if there is none
+ */
+async function credentialForHelm(config: KubeConfig): Promise<Credential> {
+  const renewal = config.pluginAuthenticator?.renew(config.getCurrentUser());
+  await Promise.race([renewal, delay(PATIENCE_MS, undefined, { ref: false })]);
+  const { expirationTimestamp, ...secret } = (await pluginCredential(config)) ?? {};
+  // With an expiry time in the past, Helm would ask again for every request.
+  return Date.parse(expirationTimestamp ?? "") > Date.now() ? { ...secret, expirationTimestamp } : secret;
 }

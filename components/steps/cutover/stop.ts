@@ -211,7 +211,7 @@ async function wasRestartedTooEarly(ctx: StepContext, current: ServerState): Pro
  */
 async function prepareForRollingUpdate(ctx: StepContext): Promise<void> {
   await holdVolumes(ctx, "run");
-  await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
+  await renewLogin(ctx, () => staysAvailable(ctx));
   outlastLostConnection();
 }
 
@@ -273,7 +273,7 @@ async function restartServer(
 }
 
 async function beginOutage(ctx: StepContext, driver: OutageDriver): Promise<void> {
-  await renewLogin(ctx.kube.config, () => staysAvailable(ctx));
+  await renewLogin(ctx, () => staysAvailable(ctx));
   await ctx.lease.assertHeld();
   announceOutage(ctx, driver);
 }

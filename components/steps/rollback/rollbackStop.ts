@@ -104,7 +104,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     await stopAllServers(ctx, "rollback", async () => {
       const isAvailable = async (): Promise<boolean> =>
         (await readServerState(ctx)).status0?.sealed === false;
-      await renewLogin(ctx.kube.config, isAvailable);
+      await renewLogin(ctx, isAvailable);
       await ctx.lease.assertHeld();
       if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx)))
         await recordRaftIssuers(ctx);

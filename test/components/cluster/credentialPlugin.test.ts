@@ -7,11 +7,13 @@ import type { RequestOptions } from "node:https";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { mock } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { inspect, promisify } from "node:util";
-import { shareCredentialPlugin } from "../../../components/cluster/credentialPlugin";
+import { pluginCredential, shareCredentialPlugin } from "../../../components/cluster/credentialPlugin";
 import { kubeClient, loadKubeConfig } from "../../../components/cluster/kubeClient";
+import { KubeConfig, type Credential } from "../../../components/cluster/kubernetesLibrary";
 import { watchLink } from "../../../components/cluster/link/leaseProbe";
-import { loginMinutes } from "../../../components/cluster/loginExpiry";
+import { describeExpiry, loginExpiry } from "../../../components/cluster/loginExpiry";
 import { renewLogin } from "../../../components/run/renewLogin";
 import { withHelmLogin } from "../../../components/release/helm/helmLogin";
 import { openPodSocket } from "../../../components/cluster/podSocket";
@@ -116,6 +118,12 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.deepEqual([[...seen], runs()], [["Bearer example"], [1, 2]]);
   });
 
+  const renew = async (config: KubeConfig, isAvailable = true): Promise<string> => {
+    const logged: string[] = [];
+    await renewLogin({ kube: { config }, log: (line) => void logged.push(line) }, async () => isAvailable);
+    return logged.join("\n");
+  };
+
   for (const [minutes, isAvailable, refuses] of [
     [5, true, true],
     [5, false, false],
@@ -125,20 +133,81 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
       useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(minutes) });
       const config = loadKubeConfig();
       await config.applyToHTTPSOptions({});
-      const renewal = renewLogin(config, async () => isAvailable);
+      const renewal = renew(config, isAvailable);
       await (refuses
         ? assert.rejects(renewal, /expires within 5 min, and the credential plugin "sh"/)
         : renewal);
       assert.deepEqual(runs(), [1, 2]);
     });
 
+  /** Uses a plugin that returns the token "old" until it expires, as kubelogin does, and then runs `afterwards`. */
+  const useCachingPlugin = (seconds: number, afterwards = `echo '{"status":{"token":"new"}}'`) => {
+    const expiry = Math.ceil(Date.now() / 1000) + seconds;
+    const status = { token: "old", expirationTimestamp: new Date(expiry * 1000).toISOString() };
+    usePlugin(
+      "",
+      `if [ $(date +%s) -lt ${expiry} ]; then echo '${JSON.stringify({ status })}'; else ${afterwards}; fi`,
+    );
+  };
+
+  it("waits before the stop until a plugin that caches its token has replaced one with seconds left", async () => {
+    useCachingPlugin(2);
+    const config = loadKubeConfig();
+    assert.match(await renew(config), /keeps running until/);
+    assert.equal((await pluginCredential(config))?.token, "new");
+  });
+
+  it("refuses the stop if that plugin then fails", async () => {
+    useCachingPlugin(2, "exit 1");
+    await assert.rejects(renew(loadKubeConfig()), /not stopped.*plugin "sh"/);
+  });
+
+  it("refuses the stop if the plugin keeps returning an expired token", async () => {
+    usePlugin(JSON.stringify({ status: { token: "old", expirationTimestamp: inMinutes(-1) } }));
+    await assert.rejects(renew(loadKubeConfig()), /not stopped.*was not renewed/);
+  });
+
+  it("does not wait for a new token while OpenBao is down", async () => {
+    useCachingPlugin(100);
+    assert.equal(await renew(loadKubeConfig(), false), "");
+  });
+
+  it("allows the stop if a cached token has minutes left, and says when it expires", async () => {
+    useCachingPlugin(270);
+    assert.match(await renew(loadKubeConfig()), /expires within 5 min/);
+  });
+
+  it("allows the stop at once if the plugin issues a new short-lived token on every run", async () => {
+    const [first, second] = [0.5, 1].map((minutes) =>
+      JSON.stringify({ status: { token: "example", expirationTimestamp: inMinutes(minutes) } }),
+    );
+    usePlugin(
+      "",
+      `if [ -e ${folder}/runs ]; then echo '${second}'; else touch ${folder}/runs; echo '${first}'; fi`,
+    );
+    assert.equal(await renew(loadKubeConfig()), "");
+  });
+
+  it("refuses the stop at once if a token without a plugin has seconds left", async () => {
+    const claims = Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + 100 })).toString("base64url");
+    const config = new KubeConfig();
+    config.loadFromClusterAndUser(
+      { name: "c", server: "https://127.0.0.1", skipTLSVerify: true },
+      { name: "u", token: `e30.${claims}.x` },
+    );
+    await assert.rejects(renew(config), /not stopped.*expires within 2 min/);
+  });
+
   it("reads the expiry time of a token that is a JWT", async () => {
     const claims = Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + 630 })).toString("base64url");
     useFailingPlugin({ token: `e30.${claims}.x` });
-    assert.equal(await loginMinutes(loadKubeConfig()), 10);
+    assert.equal(
+      describeExpiry(await loginExpiry(loadKubeConfig())),
+      "your Kubernetes login expires within 11 min",
+    );
   });
 
-  it("gives Helm the cached credential through a socket, and leaves no file behind", async () => {
+  it("gives Helm the kept credential through a socket if the plugin fails, and leaves no file behind", async () => {
     useFailingPlugin({ token: "example" });
     const config = loadKubeConfig();
     await config.applyToHTTPSOptions({});
@@ -154,8 +223,49 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
       assert.doesNotMatch(text + JSON.stringify(env), /example/);
       return first;
     });
-    assert.deepEqual([existsSync(dirname(file)), runs()], [false, [1]]);
+    assert.deepEqual([existsSync(dirname(file)), runs()], [false, [1, 2]]);
   });
+
+  /** Runs the plugin of Helm's kubeconfig, as Helm does at its start and whenever its credential has expired. */
+  const askAsHelm = async (env: NodeJS.ProcessEnv): Promise<Credential> => {
+    const [{ user }] = JSON.parse(readFileSync(env["KUBECONFIG"]!.split(":")[0]!, "utf8")).users;
+    return JSON.parse((await promisify(execFile)(user.exec.command, user.exec.args)).stdout).status;
+  };
+
+  it("tells Helm when its credential expires, and gives it a new one then", async () => {
+    useCachingPlugin(3);
+    await withHelmLogin(loadKubeConfig(), async (env) => {
+      const { token, expirationTimestamp } = await askAsHelm(env);
+      assert.deepEqual([token, typeof expirationTimestamp], ["old", "string"]);
+      await delay(Date.parse(expirationTimestamp!) - Date.now() + 50);
+      assert.deepEqual(await askAsHelm(env), { token: "new" });
+    });
+  });
+
+  it("gives Helm a new credential although the kept one announces no expiry", async () => {
+    usePlugin("", `echo 1 >> ${folder}/runs; echo '{"status":{"token":"'$(grep -c 1 ${folder}/runs)'"}}'`);
+    const config = loadKubeConfig();
+    await config.applyToHTTPSOptions({});
+    assert.deepEqual(await withHelmLogin(config, askAsHelm), { token: "2" });
+  });
+
+  it("gives Helm an expired credential without its expiry if the plugin fails, so that Helm does not ask for each request", async () => {
+    useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(-1) });
+    const config = loadKubeConfig();
+    await config.applyToHTTPSOptions({});
+    assert.deepEqual(await withHelmLogin(config, askAsHelm), { token: "example" });
+  });
+
+  it("gives Helm the kept credential while the plugin still hangs", async () => {
+    usePlugin(
+      "",
+      `[ ! -e ${folder}/runs ] || { sleep 9; touch ${folder}/ended; exit 1; }; touch ${folder}/runs; echo '{"status":{"token":"example"}}'`,
+    );
+    const config = loadKubeConfig();
+    await config.applyToHTTPSOptions({});
+    assert.deepEqual(await withHelmLogin(config, askAsHelm), { token: "example" });
+    assert.equal(existsSync(join(folder, "ended")), false);
+  }).timeout(40_000);
 
   it("reports a failed plugin during a step as a failed login, and not as a lost connection", async () => {
     usePlugin("", "exit 1");
