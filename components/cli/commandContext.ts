@@ -42,7 +42,7 @@ export interface CommandContext {
   readonly withLease: <T>(work: (ctx: LeaseContext) => Promise<T>) => Promise<T>;
 }
 
-interface StepRunner {
+export interface StepRunner {
   /** Runs a step of the plan without Pulumi. */
   runStep(step: StepRecord): Promise<unknown>;
 }

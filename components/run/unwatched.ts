@@ -1,5 +1,6 @@
 // Decides what a step does after the terminal of the `stage` or `rollback` command has closed. The steps decide this,
 // and not the command, because a signal from the command could arrive just after a step has stopped the server.
+import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
 import { isDeadLocalProcess } from "../cluster/lease";
 import { sealStatusIfUp } from "../openbao/openBaoStatus";
@@ -45,11 +46,20 @@ function refusal(consequence: string): Refused {
   return new Refused(`the terminal of this run was closed, so ${consequence}`, "F3");
 }
 
+const endsOutageOnly = new AsyncLocalStorage<true>();
+
+/** Runs steps that no preflight gate has checked. They refuse to stop a server that is available. */
+export function withoutNewOutage<T>(work: () => Promise<T>): Promise<T> {
+  return endsOutageOnly.run(true, work);
+}
+
 /**
  * Is called directly before a step stops the server.
- * @throws Refused if the terminal has closed, and the server is still available
+ * @throws Refused if the server is available, and the terminal has closed or the step runs in `withoutNewOutage`
  */
 export async function refuseUnwatchedOutage(isAvailable: () => Promise<boolean>): Promise<void> {
+  if (endsOutageOnly.getStore() && (await isAvailable()))
+    throw new Refused("the server is unsealed again, so it was not stopped. Repeat your command", "F64");
   if (isUnwatched() && (await isAvailable())) throw refusal("the server was not stopped");
 }
 

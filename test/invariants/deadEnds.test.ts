@@ -3,16 +3,19 @@
 // acknowledged write. The same advice must then finish the run.
 import fc from "fast-check";
 import assert from "node:assert/strict";
+import { setTimeout as delay } from "node:timers/promises";
 import { ALL_DEAD_ENDS } from "../scopes";
 import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
 import {
+  afterFault,
   assertNoDeadEnd,
   assertRecovers,
   callsOf,
   callsOfRecovery,
   RESTARTS,
   RUNS,
+  settle,
   type Interruption,
   type Run,
 } from "../support/simulation/interruptedRun";
@@ -184,4 +187,84 @@ describe("after a cutover that gave up halfway, the commands that `status` print
         await assertRecovers({ ...one, ...afterwards, fault: { kind, call } });
       }
     });
+});
+
+describe("if Pulumi needs OpenBao to open the stack", function () {
+  this.timeout(300_000);
+
+  const CUTOVER: Run = { run: "cutover", delivery: "helm", unseal: "key Secret", statefulSet: "OnDelete" };
+  const BEFORE_VALUES = /^stop: create .*jobs$/;
+  const IN_COPY = /^carry: /;
+  const KEEP_WRITES = { rollback: "keep-writes" };
+
+  const STATES: readonly (readonly [
+    string,
+    Run["run"],
+    RegExp,
+    Interruption["restart"],
+    Partial<Interruption>?,
+  ])[] = [
+    ["the old server is only sealed", "cutover", BEFORE_VALUES, "the pod"],
+    ["the guard keeps the old server from starting", "cutover", /^stop: create .*secrets$/, "the pod"],
+    ["the server is sealed on Raft", "cutover", IN_COPY, "none"],
+    ["the cutover has scaled the server to 0", "cutover", IN_COPY, "none", { statefulSet: "RollingUpdate" }],
+    [
+      "the user goes back from there",
+      "cutover",
+      IN_COPY,
+      "none",
+      { statefulSet: "RollingUpdate", goesBack: true },
+    ],
+    ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: mergePatch .*scale/, "the pod"],
+    ["the servers are stopped", "rollback of three nodes", /^rollback-swap: /, "none"],
+    ["the servers are stopped", "discarding rollback of one node", /^rollback-swap: /, "none"],
+    ["the server is sealed on file storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
+  ];
+  for (const [state, run, call, restart, other] of STATES)
+    it(`the commands that \`status\` prints restore the service if ${state} in run "${run}"`, async () => {
+      const setup = { ...CUTOVER, run, ...other };
+      const at = (await callsOf(setup)).findIndex((name) => call.test(name));
+      assert.ok(at >= 0, `no call matches ${call}`);
+      await assertNoDeadEnd({
+        ...setup,
+        restart,
+        stackNeedsOpenBao: true,
+        fault: { kind: "dies", call: at },
+      });
+    });
+
+  const NOT_STOPPED: Record<string, Parameters<typeof afterFault>[2]> = {
+    "is available": async () => undefined,
+    "is sealed": async (_, { pods }) => RESTARTS["the pod"](pods).then(settle),
+    "is restarting": async (_, { pods }) => (pods.delete(0), delay(1_500)),
+    "does not answer this machine": async (_, { servers }) => void servers.running.delete("openbao-0"),
+  };
+  for (const kind of ["dies", "is refused"] as const)
+    for (const [state, arrange] of Object.entries(NOT_STOPPED))
+      it(`no step runs if step stop ${kind} before its first change, and the old server ${state}`, () =>
+        afterFault(CUTOVER, { kind, call: BEFORE_VALUES }, async (user, cluster) => {
+          await arrange(user, cluster);
+          for (const isUndo of [false, true])
+            assert.equal(await user.endOutageWithoutStack(isUndo ? KEEP_WRITES : {}, isUndo), false);
+        }));
+
+  it("a server that is only sealed on Raft is left to the command unseal, but --undo-on-failure rolls it back", () =>
+    afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { services }) => {
+      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), false);
+      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES, true), true);
+      await settle();
+      assert.equal(services.whyNotServed(), undefined);
+      assert.equal((await user.status()).servers[0]?.storage, "file");
+    }));
+
+  for (const [when, step, refusal] of [
+    ["while the user reads the question", "", /no step was run/],
+    ["while the steps run", "rollback-stop", /unsealed again, so it was not stopped/],
+  ] as const)
+    it(`a server that is unsealed ${when} is not stopped`, () =>
+      afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { servers, services }) => {
+        user.beforeStepWithoutStack = (id) => id === step && (servers.unseal("openbao-0"), settle());
+        await assert.rejects(user.endOutageWithoutStack(KEEP_WRITES, true), refusal);
+        assert.equal(services.whyNotServed(), undefined);
+      }));
 });

@@ -32,7 +32,9 @@ import { copyStatusOf } from "../../cluster/copyContainer";
 import type { V1Pod } from "@kubernetes/client-node";
 import { podsPath } from "../../cluster/paths";
 import { rehearsalCluster, rehearsalObstacle, rehearseLike } from "../localRehearsal";
-import { runWithoutStack, stepsThatEndOutage, withSettings } from "./withoutStack";
+import { runOnCluster } from "../commandContext";
+import { readStatusFacts } from "../../gate/read/readStatusFacts";
+import { endOutage, stepsThatEndOutage, withSettings } from "./withoutStack";
 import { applyDecision } from "../decide";
 import { readJournalOf } from "../../run/releaseJournal";
 import { stepsForConfig } from "../../run/plan";
@@ -189,15 +191,17 @@ export function createStageIo(
         true
       );
     },
-    async openOutage(settings) {
-      const config = tryRead(() => stackConfig(folder, stack));
-      const history = config && (await liveHistory(folder, stack));
-      if (config === undefined || history === undefined) return undefined;
-      if (phaseOf(currentEntries(history)).outage === undefined) return undefined;
-      if ((await liveStatus(folder, stack)).clients.served === true) return undefined;
-      const asked = withSettings(config, settings);
-      const steps = stepsThatEndOutage(history, asked);
-      return steps.length === 0 ? {} : { end: () => runWithoutStack(stack, asked, steps) };
+    async openOutage(settings, isUndo) {
+      const config = tryRead(() => withSettings(stackConfig(folder, stack), settings));
+      if (config === undefined) return undefined;
+      const read = await withLiveAccess(config, (access) => readStatusFacts(config, access, () => true));
+      const steps = stepsThatEndOutage(read.facts, read.config, isUndo);
+      if (!steps?.length) return steps && {};
+      const words = { title: "Ending the outage of", failure: "The steps have stopped" };
+      const invocation = { stack, config, step: "repair-command", ...words } as const;
+      return {
+        end: async () => (await runOnCluster(invocation, (command) => endOutage(command, steps))) === 0,
+      };
     },
     canUndoAlone() {
       const config = stackConfig(folder, stack);

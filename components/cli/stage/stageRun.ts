@@ -68,10 +68,14 @@ export interface StageIo {
    */
   canUndoAlone(): boolean;
   /**
-   * Returns undefined unless a run has stopped OpenBao. Otherwise `end` runs the steps that end that outage without Pulumi,
-   * if there are any for these settings, and returns true if they have passed.
+   * Returns undefined unless OpenBao is known to be down because of a run. Otherwise `end` runs the steps that end that
+   * outage without Pulumi, if there are any for these settings, and returns true if they have passed.
+   * @param isUndo true for --undo-on-failure. Otherwise a server that is only sealed is left to the command unseal.
    */
-  openOutage(settings: Settings): Promise<{ readonly end?: () => Promise<boolean> } | undefined>;
+  openOutage(
+    settings: Settings,
+    isUndo: boolean,
+  ): Promise<{ readonly end?: () => Promise<boolean> } | undefined>;
   /** Returns the cluster that a rehearsal would create on this machine, or undefined if it can create none. */
   rehearsalCluster(): RehearsalCluster | undefined;
   /** Returns the lines that say why a rehearsal of this stack would fail at its start, or undefined if it can start. */
@@ -179,7 +183,24 @@ async function undoFailedCutover({ stack }: StageArguments, passphrase: Env, io:
   }
   if (isDown !== true) return;
   io.show("\nThe cutover failed while the server is down. Rolling back now, because of --undo-on-failure.");
-  if ((await io.pulumi(updateArgs(stack, { rollback: "keep-writes" }), passphrase)) !== 0) io.showErrors();
+  const settings = { rollback: "keep-writes" };
+  const rollBack = async (): Promise<boolean> => {
+    const code = await io.pulumi(updateArgs(stack, settings), passphrase);
+    if (code !== 0) io.showErrors();
+    return code === 0;
+  };
+  if ((await rollBack()) || io.isInterrupted() || io.isLocked()) return;
+  if ((await io.openOutage(settings, true)) === undefined) return;
+  // Only a preview shows whether Pulumi gets as far as the preflight gate, whose refusal must stand.
+  const planFile = join(io.folder, PLANS, `${stack.replaceAll("/", ".")}-undo.world.json`);
+  rmSync(planFile, { force: true });
+  await io.pulumi(["preview", "--stack", stack, "--non-interactive"], {
+    ...passphrase,
+    [BOUND_PLAN]: planFile,
+  });
+  const hasRunGate = readPlan(planFile) !== undefined;
+  rmSync(planFile, { force: true });
+  if (!hasRunGate && (await endOutageWithoutStack({ settings, yes: true }, io, true))) await rollBack();
 }
 
 type Env = Readonly<Record<string, string>>;
@@ -330,15 +351,19 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
  * Offers to end an open outage after Pulumi has failed before it ran the program.
  * @returns true if OpenBao is available again
  */
-async function endOutageWithoutStack({ settings = {}, yes }: Run, io: StageIo): Promise<boolean> {
-  const outage = io.isLocked() || io.isInterrupted() ? undefined : await io.openOutage(settings);
+async function endOutageWithoutStack(
+  { settings = {}, yes }: Pick<Run, "settings" | "yes">,
+  io: StageIo,
+  isUndo = false,
+): Promise<boolean> {
+  const outage = io.isLocked() || io.isInterrupted() ? undefined : await io.openOutage(settings, isUndo);
   if (outage === undefined) return false;
   const state =
     "OpenBao is down, and Pulumi cannot open the stack, perhaps because it needs this OpenBao for that.";
   if (outage.end !== undefined) {
     io.show(["", ...prose(`${state} The steps that end the outage need no stack.`)].join("\n"));
     const answer = yes ? "yes" : await io.ask("Run them without Pulumi? Type yes: ");
-    if (answer?.trim() === "yes" && (await outage.end())) return true;
+    if (answer?.trim() === "yes") return outage.end();
   }
   const takeover = `A new stack with a passphrase can take the migration over: see ${docsPath("troubleshooting.md#pulumi-does-not-run")}`;
   io.show(["", ...prose(outage.end === undefined ? `${state} ${takeover}` : takeover)].join("\n"));

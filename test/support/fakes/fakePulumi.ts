@@ -76,7 +76,7 @@ export class FakePulumi implements StageIo {
       };
       writeFileSync(bound, JSON.stringify(plan));
     }
-    writeFileSync(operations, "{}");
+    if (args.includes("--save-plan")) writeFileSync(operations, "{}");
     return Promise.resolve(this.previewCode);
   }
 

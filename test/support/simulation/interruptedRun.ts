@@ -60,7 +60,7 @@ const nextStage = ({ after }: RunPlan) => STAGES[STAGES.indexOf(after) + 1]!;
 const commandOf = (plan: RunPlan) => plan.rollback ?? stageCommand(nextStage(plan));
 
 /** Pods, Jobs and controllers have come to rest after this much simulated time. */
-const settle = () => delay(20_000);
+export const settle = () => delay(20_000);
 
 export const RESTARTS = {
   none: () => undefined,
@@ -84,6 +84,8 @@ export interface Interruption extends Run {
   readonly repeats?: boolean;
   /** True if clients write an entry that needs another Raft config before the next run. */
   readonly grows?: boolean;
+  /** True if Pulumi can open the stack only while OpenBao is available. */
+  readonly stackNeedsOpenBao?: boolean;
 }
 
 export interface Recovery extends Omit<Interruption, "run" | "fault"> {
@@ -136,7 +138,21 @@ export function assertNoDeadEnd(interruption: Interruption): Promise<void> {
   return simulate(interruption, plan, async (user, cluster) => {
     await typeWithFault(user, commandOf(plan), fault);
     if (interruption.grows === true) cluster.volume.largestFile = 5_000_000;
+    user.stackNeedsOpenBao = interruption.stackNeedsOpenBao === true;
     await recover(user, cluster, interruption);
+  });
+}
+
+/** Calls `work` when the cluster has come to rest after a fault in the run. */
+export function afterFault(
+  run: Run,
+  fault: Fault,
+  work: (user: SimulatedUser, cluster: SimulatedCluster) => Promise<void>,
+): Promise<void> {
+  return simulate(run, RUNS[run.run], async (user, cluster) => {
+    assert.ok(!(await user.type(commandOf(RUNS[run.run]), fault)), "The run has ended before its fault.");
+    await settle();
+    await work(user, cluster);
   });
 }
 

@@ -8,10 +8,11 @@ import { repair } from "../../../components/cli/servers/repairCommand";
 import { restart, type RestartIo } from "../../../components/cli/servers/restartCommand";
 import { unseal } from "../../../components/cli/servers/unsealCommand";
 import { planMultiStage } from "../../../components/cli/stage/multiStagePlan";
+import { endOutage, stepsThatEndOutage } from "../../../components/cli/stage/withoutStack";
 import { readStatus } from "../../../components/cli/statusCommand";
 import { at, textAt } from "../../../components/cluster/fields";
 import { Journal, readJournal } from "../../../components/cluster/journal";
-import { reaches, type Stage } from "../../../components/config/configSchema";
+import { reaches, type MigrationConfig, type Stage } from "../../../components/config/configSchema";
 import { partsOf } from "../../../components/config/remedy";
 import { evaluate } from "../../../components/gate/evaluate";
 import { isDataMigrated } from "../../../components/gate/derived/progress";
@@ -27,6 +28,8 @@ import { COMMAND_READS } from "../../../components/cli/commandContext";
 import { rollbackAttemptTime, stageName } from "../../../components/run/rollbackState";
 import { Refused, type AnyContext, type Step } from "../../../components/run/step";
 import { buildInput, parseInput, readStepInput } from "../../../components/run/stepInput";
+import type { StepRecord } from "../../../components/run/stepRecord";
+import { inputOfStep } from "../../../components/steps/inputOfStep";
 import { loadStep } from "../../../components/steps/loadStep";
 import { runWithNext } from "../../../components/steps/runStep";
 import { configOf, NS, POLICIES, RELEASE } from "../fixtures/gateFixture";
@@ -53,6 +56,10 @@ export class SimulatedUser {
   process: FaultyProcess;
   /** The command `stage` ends after this stage, because the stages after the interrupted one have their own runs. */
   lastStage: Stage = "land";
+  /** True if Pulumi can open the stack only while OpenBao is available. */
+  stackNeedsOpenBao = false;
+  /** Is called before each step that runs without Pulumi. */
+  beforeStepWithoutStack: (step: string) => unknown = () => undefined;
   /** Pulumi's state: the inputs of each resource that has been created. */
   private readonly state = new Map<string, string>();
   private readonly access: ClusterAccess;
@@ -135,6 +142,10 @@ export class SimulatedUser {
 
   async up(settings: object, goal?: Stage): Promise<void> {
     const config = configOf({ ...this.config, ...settings });
+    if (this.stackNeedsOpenBao && this.cluster.services.whyNotServed() !== undefined) {
+      if (!(await this.endOutageWithoutStack(settings))) throw new Error("Pulumi cannot open the stack.");
+      await delay(5_000);
+    }
     const seen = await readClusterState(config, this.access);
     const { report } = evaluate({ ok: true, config }, config, seen, undefined, goal);
     if (blocks(report)) throw new Error(formatReport({ ...report, seal: [], place: PLACE }, false));
@@ -159,6 +170,29 @@ export class SimulatedUser {
       this.state.set(resource.urn, inputs);
     }
     await this.assertNoFinishedPod();
+  }
+
+  /** @returns false if the program offers no steps */
+  async endOutageWithoutStack(settings: object, isUndo = false): Promise<boolean> {
+    const config = configOf({ ...this.config, ...settings });
+    const steps = stepsThatEndOutage(await this.readFacts(config), config, isUndo) ?? [];
+    if (steps.length === 0) return false;
+    this.runs++;
+    this.process = new FaultyProcess(this.cluster);
+    await this.beforeStepWithoutStack("");
+    const runStep = async (step: StepRecord) => {
+      await this.beforeStepWithoutStack(step.id);
+      this.transcript.push(`(Without Pulumi: ${step.id}.)`);
+      const input = parseInput({ ...inputOfStep(step, config), withNext: true });
+      const contextOf = (id: string) => this.context({ ...input, step: (this.process.step = id) });
+      return runWithNext(loadStep(step.script), step.id, contextOf, () => undefined);
+    };
+    await this.command((command) => endOutage({ ...command, runStep }, steps), config);
+    return true;
+  }
+
+  private async readFacts(config: MigrationConfig) {
+    return (await readStatusFacts(config, this.access, () => true)).facts;
   }
 
   private async apply({ type, inputs }: Recorded): Promise<unknown> {
@@ -193,10 +227,9 @@ export class SimulatedUser {
     assert.deepEqual(await finishedPodsOnClaims(this.cluster.kube, "openbao"), []);
   }
 
-  private command(work: typeof unseal): Promise<number> {
-    const config = configOf(this.config);
+  private command(work: typeof unseal, config = configOf(this.config)): Promise<number> {
     const input = parseInput(buildInput("unseal-command", COMMAND_READS, config));
-    const readFacts = async () => (await readStatusFacts(config, this.access, () => true)).facts;
+    const readFacts = () => this.readFacts(config);
     return work({ config, log: this.read, readFacts, withLease: (locked) => locked(this.context(input)) });
   }
 

@@ -77,6 +77,22 @@ describe("npm run stage", () => {
       assert.deepEqual(fixture.shortCalls(), ["preview", "up", ...more]);
     });
 
+  for (const [why, gateRan, more] of [
+    ["cannot open the stack", false, ["end", "up"]],
+    ["has run the preflight gate", true, []],
+  ] as const)
+    it(`${gateRan ? "runs no step" : "ends the outage"} without Pulumi if the rollback of --undo-on-failure fails, and Pulumi ${why}`, async () => {
+      Object.assign(fixture, { upCode: 1, configStage: "cutover" });
+      fixture.isDownInCutover = async () => ((fixture.gateRan = gateRan), true);
+      fixture.openOutage = async (...args) => {
+        assert.deepEqual(args, [{ rollback: "keep-writes" }, true]);
+        return { end: async () => (fixture.calls.push(["end"]), true) };
+      };
+      const code = await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture);
+      assert.deepEqual([code, fixture.questions.length], [STAGE_EXIT.failed, 1]);
+      assert.deepEqual(verbs(), ["preview", "up", "up", "preview", ...more]);
+    });
+
   for (const down of ["unreadable", "copying"])
     it(`says that --undo-on-failure has not rolled back if the cluster's state after the failure is "${down}"`, async () => {
       Object.assign(fixture, { upCode: 1, down, configStage: "cutover" });

@@ -1,11 +1,16 @@
 import assert from "node:assert/strict";
 import { stepsThatEndOutage, withSettings } from "../../../../components/cli/stage/withoutStack";
 import type { JournalEntry } from "../../../../components/cluster/journal";
-import { configOf } from "../../../support/fixtures/gateFixture";
+import { readStatusFacts } from "../../../../components/gate/read/readStatusFacts";
+import { configOf, NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 
 type Row = readonly [step: string, beat: string, observed?: object];
 
-function stepsAfter(rows: readonly Row[], settings: Record<string, string> = {}): string[] {
+/** Returns the steps for a StatefulSet that is scaled to 0. The test of dead ends has the other states. */
+async function stepsAfter(
+  rows: readonly Row[],
+  settings: Record<string, string> = {},
+): Promise<string[] | undefined> {
   const history = rows.map(([step, beat, observed = {}]) => ({
     step,
     beat,
@@ -13,7 +18,12 @@ function stepsAfter(rows: readonly Row[], settings: Record<string, string> = {})
     time: "2027-01-01T00:00:00Z",
   }));
   const config = withSettings(configOf({ stage: "verify" }), settings);
-  return stepsThatEndOutage(history as JournalEntry[], config).map(({ id }) => id);
+  const { kube, access } = standaloneFixture();
+  kube.patch(STATEFUL_SET, { spec: { replicas: 0 } });
+  kube.drop(`${NS}/pods/openbao-0`);
+  const { facts } = await readStatusFacts(config, access, () => true);
+  const journal = { known: true, value: history as JournalEntry[] } as const;
+  return stepsThatEndOutage({ ...facts, journal }, config, false)?.map(({ id }) => id);
 }
 
 const STOPPED: Row[] = [["stop", "done"]];
@@ -25,26 +35,26 @@ const rollingBack = (rollbackMode?: string): Row[] => [
 ];
 
 describe("the steps that end an outage without Pulumi", () => {
-  it("are the cutover's steps from stop to unseal-0 if the cutover has stopped the server", () => {
-    assert.deepEqual(stepsAfter(STOPPED), ["stop", "carry", "flip", "roll", "unseal-0"]);
+  it("are the cutover's steps from stop to unseal-0 if the cutover has stopped the server", async () => {
+    assert.deepEqual(await stepsAfter(STOPPED), ["stop", "carry", "flip", "roll", "unseal-0"]);
   });
 
-  it("are the rollback's steps up to rollback-unseal if a rollback has begun", () => {
+  it("are the rollback's steps up to rollback-unseal if a rollback has begun", async () => {
     assert.equal(
-      stepsAfter(rollingBack("keep-writes"), { rollback: "keep-writes" }).at(-1),
+      (await stepsAfter(rollingBack("keep-writes"), { rollback: "keep-writes" }))?.at(-1),
       "rollback-unseal",
     );
-    assert.equal(stepsAfter(rollingBack(), { rollback: "true" }).at(-1), "rollback-unseal");
+    assert.equal((await stepsAfter(rollingBack(), { rollback: "true" }))?.at(-1), "rollback-unseal");
   });
 
-  it("start a new rollback only if it keeps every write, and never change a rollback to discarding them", () => {
-    assert.equal(stepsAfter(STOPPED, { rollback: "keep-writes" })[0], "rollback-begin");
-    assert.deepEqual(stepsAfter(STOPPED, { rollback: "true" }), []);
-    assert.deepEqual(stepsAfter(rollingBack("keep-writes"), { rollback: "true" }), []);
+  it("start a new rollback only if it keeps every write, and never change a rollback to discarding them", async () => {
+    assert.equal((await stepsAfter(STOPPED, { rollback: "keep-writes" }))?.[0], "rollback-begin");
+    assert.deepEqual(await stepsAfter(STOPPED, { rollback: "true" }), []);
+    assert.deepEqual(await stepsAfter(rollingBack("keep-writes"), { rollback: "true" }), []);
   });
 
-  it("are none if there is no outage, or if the config asks for a stage during a rollback", () => {
-    assert.deepEqual(stepsAfter(ON_RAFT, { rollback: "keep-writes" }), []);
-    assert.deepEqual(stepsAfter(rollingBack("keep-writes")), []);
+  it("are none if there is no outage, or if the config asks for a stage during a rollback", async () => {
+    assert.deepEqual(await stepsAfter(ON_RAFT, { rollback: "keep-writes" }), undefined);
+    assert.deepEqual(await stepsAfter(rollingBack("keep-writes")), []);
   });
 });
