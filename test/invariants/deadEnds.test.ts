@@ -9,6 +9,7 @@ import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
 import {
   afterFault,
+  afterRefusal,
   assertNoDeadEnd,
   assertRecovers,
   callsOf,
@@ -216,6 +217,7 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
       { statefulSet: "RollingUpdate", goesBack: true },
     ],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: mergePatch .*scale/, "the pod"],
+    ["the server is sealed before its stop", "rollback of one node", /^rollback-trial: /, "the pod"],
     ["the servers are stopped", "rollback of three nodes", /^rollback-swap: /, "none"],
     ["the servers are stopped", "discarding rollback of one node", /^rollback-swap: /, "none"],
     ["the server is sealed on file storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
@@ -245,16 +247,40 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
         afterFault(CUTOVER, { kind, call: BEFORE_VALUES }, async (user, cluster) => {
           await arrange(user, cluster);
           for (const isUndo of [false, true])
-            assert.equal(await user.endOutageWithoutStack(isUndo ? KEEP_WRITES : {}, isUndo), false);
+            assert.equal(
+              await user.endOutageWithoutStack(isUndo ? KEEP_WRITES : {}, isUndo),
+              state === "is sealed" ? "unseal" : "nothing",
+            );
         }));
 
   it("a server that is only sealed on Raft is left to the command unseal, but --undo-on-failure rolls it back", () =>
     afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { services }) => {
-      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), false);
-      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES, true), true);
+      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), "unseal");
+      assert.equal(await user.endOutageWithoutStack(KEEP_WRITES, true), "steps");
       await settle();
       assert.equal(services.whyNotServed(), undefined);
       assert.equal((await user.status()).servers[0]?.storage, "file");
+    }));
+
+  it("a takeover is offered if the user's old Helm values have taken the quorum from a server that still runs", () =>
+    afterFault(
+      {
+        run: "discarding rollback of three nodes",
+        delivery: "external",
+        unseal: "auto-unseal",
+        statefulSet: "OnDelete",
+      },
+      { kind: "dies", call: /^rollback-stop: create .*pods$/ },
+      async (user) => assert.equal(await user.endOutageWithoutStack({}), "takeover"),
+    ));
+
+  it("no step runs if step stop has refused, and the old server later gives no answer or restarts", () =>
+    afterRefusal(CUTOVER, async (user, { servers, pods }) => {
+      servers.running.delete("openbao-0");
+      assert.equal(await user.endOutageWithoutStack({}), "nothing");
+      pods.delete(0);
+      await delay(1_500);
+      assert.equal(await user.endOutageWithoutStack({}), "nothing");
     }));
 
   for (const [when, step, refusal] of [

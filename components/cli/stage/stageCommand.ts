@@ -196,7 +196,8 @@ export function createStageIo(
       if (config === undefined) return undefined;
       const read = await withLiveAccess(config, (access) => readStatusFacts(config, access, () => true));
       const steps = stepsThatEndOutage(read.facts, read.config, isUndo);
-      if (!steps?.length) return steps && {};
+      if (steps === undefined || steps === "unseal") return steps;
+      if (steps.length === 0) return {};
       const words = { title: "Ending the outage of", failure: "The steps have stopped" };
       const invocation = { stack, config, step: "repair-command", ...words } as const;
       return {

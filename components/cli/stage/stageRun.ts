@@ -68,14 +68,14 @@ export interface StageIo {
    */
   canUndoAlone(): boolean;
   /**
-   * Returns undefined unless OpenBao is known to be down because of a run. Otherwise `end` runs the steps that end that
-   * outage without Pulumi, if there are any for these settings, and returns true if they have passed.
-   * @param isUndo true for --undo-on-failure. Otherwise a server that is only sealed is left to the command unseal.
+   * Returns "unseal" if OpenBao is only sealed, and otherwise undefined unless a run has left it down. `end` runs the steps
+   * that end that outage without Pulumi, if there are any for these settings, and returns true if they have passed.
+   * @param isUndo true for --undo-on-failure
    */
   openOutage(
     settings: Settings,
     isUndo: boolean,
-  ): Promise<{ readonly end?: () => Promise<boolean> } | undefined>;
+  ): Promise<{ readonly end?: () => Promise<boolean> } | "unseal" | undefined>;
   /** Returns the cluster that a rehearsal would create on this machine, or undefined if it can create none. */
   rehearsalCluster(): RehearsalCluster | undefined;
   /** Returns the lines that say why a rehearsal of this stack would fail at its start, or undefined if it can start. */
@@ -200,7 +200,8 @@ async function undoFailedCutover({ stack }: StageArguments, passphrase: Env, io:
   });
   const hasRunGate = readPlan(planFile) !== undefined;
   rmSync(planFile, { force: true });
-  if (!hasRunGate && (await endOutageWithoutStack({ settings, yes: true }, io, true))) await rollBack();
+  if (!hasRunGate && (await endOutageWithoutStack({ stack, settings, yes: true }, io, true)))
+    await rollBack();
 }
 
 type Env = Readonly<Record<string, string>>;
@@ -352,7 +353,7 @@ export async function previewAndUpdate(run: Run, io: StageIo, review: Review): P
  * @returns true if OpenBao is available again
  */
 async function endOutageWithoutStack(
-  { settings = {}, yes }: Pick<Run, "settings" | "yes">,
+  { stack, settings = {}, yes }: Pick<Run, "stack" | "settings" | "yes">,
   io: StageIo,
   isUndo = false,
 ): Promise<boolean> {
@@ -360,6 +361,11 @@ async function endOutageWithoutStack(
   if (outage === undefined) return false;
   const state =
     "OpenBao is down, and Pulumi cannot open the stack, perhaps because it needs this OpenBao for that.";
+  if (outage === "unseal") {
+    const text = prose(`${state} The server is only sealed. Unseal it, and then repeat your command:`);
+    io.show(["", ...text, `  ${stackCommandLine(own("unseal"), stack)}`].join("\n"));
+    return false;
+  }
   if (outage.end !== undefined) {
     io.show(["", ...prose(`${state} The steps that end the outage need no stack.`)].join("\n"));
     const answer = yes ? "yes" : await io.ask("Run them without Pulumi? Type yes: ");

@@ -30,7 +30,12 @@ export function withSettings(
 function isOwnOutage(facts: StatusFacts, config: MigrationConfig): boolean {
   const { state, since } = diagnose(facts, config);
   if (whyUnread(facts) !== undefined || state !== "stopped" || since === undefined) return false;
-  const isUnsealed = Object.values(facts.servers).some((one) => one.known && !one.value.seal.sealed);
+  // An unsealed server may be about to lead. A rollback that keeps writes takes the followers' votes before its stop.
+  const voters =
+    requestedRollbackMode(config) === "keep-writes"
+      ? [facts.servers[`${config.release}-0`]]
+      : Object.values(facts.servers);
+  const isUnsealed = voters.some((one) => one?.known === true && !one.value.seal.sealed);
   // The journal cannot tell whether a step stop that failed has changed anything. If not, the old server is only restarting.
   const isOldServer =
     !phaseIn(facts).isRollingBack &&
@@ -43,15 +48,19 @@ function isOwnOutage(facts: StatusFacts, config: MigrationConfig): boolean {
  * Returns the steps from the stop to the unseal, or none if this run may not end the outage without the preflight checks.
  * That is so for a rollback that begins to discard writes, and for a cutover whose Helm values come from Pulumi.
  * @param isUndo true for --undo-on-failure, which also rolls back a server that the cutover could not unseal
- * @returns undefined if this program has not begun an outage, or if the command unseal ends it
+ * @returns "unseal" if that command is enough, and undefined if OpenBao may be available or is down for another reason
  */
 export function stepsThatEndOutage(
   facts: StatusFacts,
   config: MigrationConfig,
   isUndo: boolean,
-): StepRecord[] | undefined {
-  if (!isOwnOutage(facts, config) || (!isUndo && diagnose(facts, config).acceptsKey)) return undefined;
+): StepRecord[] | "unseal" | undefined {
+  const { served, acceptsKey } = diagnose(facts, config);
   const { isRollingBack } = phaseIn(facts);
+  const isOwn = isOwnOutage(facts, config);
+  if (served !== false) return undefined;
+  if (acceptsKey && !(isOwn && isUndo)) return "unseal";
+  if (!isOwn) return isRollingBack ? [] : undefined;
   const mode = requestedRollbackMode(config);
   const isAllowed =
     mode === undefined

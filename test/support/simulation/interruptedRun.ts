@@ -156,6 +156,17 @@ export function afterFault(
   });
 }
 
+/** Calls `work` after step stop has refused to stop the server, and the user has removed the cause. */
+export function afterRefusal(setup: Setup, work: Parameters<typeof afterFault>[2]): Promise<void> {
+  return simulate(setup, RUNS.cutover, async (user, cluster) => {
+    const remove = OBSTACLES["the next pod has no node"].place(cluster);
+    assert.ok(!(await user.type(commandOf(RUNS.cutover))), "The cutover has not noticed the obstacle.");
+    remove();
+    await settle();
+    await work(user, cluster);
+  });
+}
+
 /** Returns the calls of a cutover that meets the obstacle, from its first change of the Helm values on. */
 export function callsOfRecovery(setup: Setup, obstacle: Recovery["obstacle"]): Promise<Map<number, string>> {
   return simulate(setup, RUNS.cutover, async (user, cluster) => {

@@ -143,7 +143,9 @@ export class SimulatedUser {
   async up(settings: object, goal?: Stage): Promise<void> {
     const config = configOf({ ...this.config, ...settings });
     if (this.stackNeedsOpenBao && this.cluster.services.whyNotServed() !== undefined) {
-      if (!(await this.endOutageWithoutStack(settings))) throw new Error("Pulumi cannot open the stack.");
+      const offer = await this.endOutageWithoutStack(settings);
+      if (offer === "unseal") await this.command(unseal);
+      else if (offer !== "steps") throw new Error(`Pulumi cannot open the stack. The offer is: ${offer}.`);
       await delay(5_000);
     }
     const seen = await readClusterState(config, this.access);
@@ -172,11 +174,15 @@ export class SimulatedUser {
     await this.assertNoFinishedPod();
   }
 
-  /** @returns false if the program offers no steps */
-  async endOutageWithoutStack(settings: object, isUndo = false): Promise<boolean> {
+  /** Runs the steps that the program offers, if any, and returns what it has offered. */
+  async endOutageWithoutStack(
+    settings: object,
+    isUndo = false,
+  ): Promise<"steps" | "unseal" | "takeover" | "nothing"> {
     const config = configOf({ ...this.config, ...settings });
-    const steps = stepsThatEndOutage(await this.readFacts(config), config, isUndo) ?? [];
-    if (steps.length === 0) return false;
+    const steps = stepsThatEndOutage(await this.readFacts(config), config, isUndo);
+    if (!Array.isArray(steps)) return steps ?? "nothing";
+    if (steps.length === 0) return "takeover";
     this.runs++;
     this.process = new FaultyProcess(this.cluster);
     await this.beforeStepWithoutStack("");
@@ -188,7 +194,7 @@ export class SimulatedUser {
       return runWithNext(loadStep(step.script), step.id, contextOf, () => undefined);
     };
     await this.command((command) => endOutage({ ...command, runStep }, steps), config);
-    return true;
+    return "steps";
   }
 
   private async readFacts(config: MigrationConfig) {

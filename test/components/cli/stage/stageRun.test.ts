@@ -39,6 +39,13 @@ describe("npm run stage", () => {
       assert.match(fixture.questions[0]!, /without Pulumi/);
     });
 
+    it("prints the command unseal, and runs nothing even with --yes, if the server is only sealed", async () => {
+      fixture.openOutage = async () => "unseal";
+      assert.equal(await runStage({ ...WANTED, yes: true }, fixture), STAGE_EXIT.failed);
+      assert.deepEqual(verbs(), ["preview"]);
+      assert.match(fixture.said.join("\n"), /only sealed[^]*\n {2}npm run unseal -- prod\n/);
+    });
+
     it("does nothing unless the user confirms, and points to the troubleshooting section on Pulumi", async () => {
       fixture.answer = "no";
       assert.equal(await runStage(WANTED, fixture), STAGE_EXIT.failed);

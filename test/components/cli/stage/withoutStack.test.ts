@@ -23,7 +23,8 @@ async function stepsAfter(
   kube.drop(`${NS}/pods/openbao-0`);
   const { facts } = await readStatusFacts(config, access, () => true);
   const journal = { known: true, value: history as JournalEntry[] } as const;
-  return stepsThatEndOutage({ ...facts, journal }, config, false)?.map(({ id }) => id);
+  const steps = stepsThatEndOutage({ ...facts, journal }, config, false);
+  return steps === "unseal" ? [steps] : steps?.map(({ id }) => id);
 }
 
 const STOPPED: Row[] = [["stop", "done"]];
