@@ -78,9 +78,10 @@ build_isolated_view() {
   done
   for path in "$1"/core/_audit "$1"/core/_local-audit "$1"/logical/* "$1"/auth/* \
     "$1"/namespaces/*/logical/* "$1"/namespaces/*/auth/*; do
-    # The identity store, the only mount with a folder "packer", stays among the entries that are copied (the
-    # view). OpenBao refuses the token of a login whose entity is missing.
-    [ ! -e "$path" ] || [ -d "$path/packer" ] || grep -qxF "${path#"$1"/}" "${2:-/job/quiet}" || omit_from_view "${path#"$1"/}"
+    # The identity store stays in the view if it has an entity (in "packer") or an issuer. OpenBao refuses the token of
+    # a login whose entity is missing, and an issuer that the view lacks would look as if somebody had removed it.
+    [ ! -d "$path/packer" ] && [ ! -f "$path/oidc_tokens/_config" ] || continue
+    [ ! -e "$path" ] || grep -qxF "${path#"$1"/}" "${2:-/job/quiet}" || omit_from_view "${path#"$1"/}"
   done
 }
 

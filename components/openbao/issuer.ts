@@ -36,11 +36,18 @@ export async function readIssuer(
   return issuer;
 }
 
-/** Returns the issuers of all namespaces that have one. */
-export async function readIssuers(bao: OpenBao, token: Credential): Promise<Issuers> {
+/**
+ * Returns the issuers of all namespaces that have one.
+ * @param earlier issuers that were read before. One becomes "" only if the server answers that its namespace has none now,
+ * and stays as it is if that namespace is not found. @default none
+ */
+export async function readIssuers(bao: OpenBao, token: Credential, earlier: Issuers = {}): Promise<Issuers> {
   const namespaces = (await listNamespaces(bao, token)).map(({ path }) => path);
   const issuers = await inEach(namespaces, (namespace) => readIssuer(bao, token, namespace));
-  return Object.fromEntries([...issuers].filter((pair): pair is [string, string] => Boolean(pair[1])));
+  const found = { ...earlier };
+  for (const [namespace, issuer] of issuers)
+    if (issuer !== undefined && (issuer !== "" || namespace in earlier)) found[namespace] = issuer;
+  return found;
 }
 
 export async function writeIssuer(

@@ -6,7 +6,7 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { textAt } from "../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
-import { issuerKeys } from "../../components/openbao/issuer";
+import { issuerKeys, readIssuers } from "../../components/openbao/issuer";
 import { repairMountTables } from "../../components/openbao/mountTables";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
@@ -127,7 +127,7 @@ describe("the proof that the entries of a migrated copy can be decrypted (F119)"
           return reply;
         };
         const watched = { where: "copy", request, close: () => undefined };
-        if (start === 1) await repairMountTables(copy, keys.token);
+        if (start === 1) await repairMountTables(copy, documentedToken);
         if (start === 2) found[start] = await unopened(watched);
         if (start !== 4) return;
         found[start] = await unopened(watched, { folders: unloaded.map((one) => `${one}/`) });
@@ -154,6 +154,15 @@ describe("the proof that the entries of a migrated copy can be decrypted (F119)"
       async (_start, copy) => void (found = await unopened(copy)),
     );
     assert.deepEqual(found, [...IN_ISOLATED_COPY, ...IN_PLUGINS].sort());
+  });
+
+  it("finds the issuers on a control copy without any quiet mount, although no namespace has an entity (F120)", async () => {
+    let found: object = {};
+    await tried(
+      { quiet: [], env: { ONLY_CONTROL: "yes" } },
+      async (_start, copy) => void (found = await readIssuers(copy, documentedToken)),
+    );
+    assert.deepEqual(found, { "": "https://id.example.test", "team/": "https://id.example.test" });
   });
 
   it("starts no server with the entries of a mount that it cannot remove from the mount tables", async () => {

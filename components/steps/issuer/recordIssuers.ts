@@ -1,7 +1,7 @@
 // Records the issuers of identity tokens in the journal, while the store that has them can still be asked.
 import { isDeepStrictEqual } from "node:util";
 import { isEntryOf } from "../../cluster/journal";
-import { readIssuers, type Issuers } from "../../openbao/issuer";
+import { readIssuers } from "../../openbao/issuer";
 import { lastIssuerRecord, type RecordId } from "../../run/issuerRecord";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 import { readControl } from "../../server/trialRun";
@@ -28,26 +28,26 @@ export async function recordFinalIssuers(
   files: string,
   node: string | undefined,
 ): Promise<void> {
-  const { found } = await readControl(ctx, { quiet: [], node, read: readIssuers });
   const earlier = lastIssuerRecord(await ctx.journal.entries(), "issuer-record")?.issuers;
-  await append(ctx, "issuer-record", { issuers: { ...removed(earlier), ...found }, files });
+  const { found } = await readControl(ctx, {
+    quiet: [],
+    node,
+    read: (bao, token) => readIssuers(bao, token, earlier),
+  });
+  await append(ctx, "issuer-record", { issuers: found, files });
 }
 
 /** Records the issuers on Raft before a rollback that keeps every write. */
 export async function recordRaftIssuers(ctx: StepContext): Promise<void> {
   const entries = await ctx.journal.entries();
-  const found = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token());
   // The copy back to files revives the issuers from before the cutover. That is right for an issuer that has never arrived
   // on Raft, and wrong for one that somebody has removed there.
   const hasArrived = entries.some(
     (entry) => isEntryOf("issuer-record")(entry) && entry.observed.hasArrived === true,
   );
   const old = hasArrived ? lastIssuerRecord(entries, "issuer-record")?.issuers : undefined;
-  await append(ctx, "rollback-issuer-record", { issuers: { ...removed(old), ...found } });
-}
-
-function removed(issuers: Issuers = {}): Issuers {
-  return Object.fromEntries(Object.keys(issuers).map((namespace) => [namespace, ""]));
+  const issuers = await readIssuers(ctx.bao(`${ctx.input.release}-0`), await ctx.token(), old);
+  await append(ctx, "rollback-issuer-record", { issuers });
 }
 
 async function append({ journal }: StepContext, step: RecordId, observed: Facts<RecordId>): Promise<void> {

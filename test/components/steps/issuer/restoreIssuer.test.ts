@@ -27,11 +27,19 @@ const ok = (data: object): OpenBaoReply => ({ status: 200, body: { data } });
 async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEAM }) {
   const fixture = await pausedOnRaft("restore-issuer").rendered("raft").provenKey();
   const server = { issuers: recorded, mayWrite: true, writes: 0 };
-  const oldStorage = { ...modelContent(), more: { "GET identity/oidc/config": { issuer: NEW } } };
-  const { jobs, ends, copy } = trialJobs(fixture, () => oldStorage);
+  /** A namespace without an entry answers with 404. */
+  const oldStorage: Record<string, string> = { "": NEW, "team/": "" };
+  const { jobs, ends, copy } = trialJobs(fixture, modelContent);
+  const namespaces = (parent: string) => ok({ key_info: parent === "" ? { "team/": {} } : {} });
+  const control = intercepted({ bao: copy }, ({ path, call }) => {
+    const namespace = call?.namespace ?? "";
+    if (path === "/v1/sys/namespaces") return namespaces(namespace);
+    if (path !== "/v1/identity/oidc/config") return undefined;
+    return namespace in oldStorage ? ok({ issuer: oldStorage[namespace] }) : { status: 404, body: {} };
+  });
   const real = intercepted(fixture.context, ({ method, path, call }) => {
     const namespace = call?.namespace ?? "";
-    if (path === "/v1/sys/namespaces") return ok({ key_info: namespace === "" ? { "team/": {} } : {} });
+    if (path === "/v1/sys/namespaces") return namespaces(namespace);
     if (path !== "/v1/identity/oidc/config") return undefined;
     if (method === "GET") return ok({ issuer: server.issuers[namespace] ?? "" });
     if (!server.mayWrite) return { status: 403, body: {} };
@@ -41,7 +49,7 @@ async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEA
   });
   const context = (input: Input = {}): AnyContext => ({
     ...fixture.with(input),
-    bao: (pod) => (pod === "trial" ? copy() : real(pod)),
+    bao: (pod) => (pod === "trial" ? control(pod) : real(pod)),
   });
   const files = Object.keys(recorded).length > 0 ? "digest" : "";
   const proof = (await fixture.context.journal.done("key-proof"))?.observed;
@@ -52,7 +60,7 @@ async function copied(recorded: Record<string, string> = { "": OLD, "team/": TEA
   server.issuers = {};
   const pending = async () => pendingIssuers(await fixture.context.journal.entries())?.issuers;
   const run = (input: Input = {}) => runPhases(restoreIssuer, context(input));
-  return { fixture, server, jobs, ends, context, pending, run };
+  return { fixture, server, oldStorage, jobs, ends, context, pending, run };
 }
 
 /** Returns the ids that the last command of a refusal accepts. */
@@ -114,6 +122,15 @@ describe("the issuer of identity tokens in the cutover (F120)", () => {
       await run();
       assert.deepEqual([server.issuers, jobs.length], [expected, 1]);
     });
+
+  it("is kept if the test server does not find its namespace", async () => {
+    const { fixture, server, oldStorage, context, run } = await copied();
+    await unseal.act(context({ step: "unseal-0" }));
+    await fixture.done("fence-file-storage", { issuerFiles: "another digest" });
+    delete oldStorage["team/"];
+    await run();
+    assert.deepEqual(server.issuers, { "": NEW, "team/": TEAM });
+  });
 
   it("can be accepted as unchecked after a refusal if it cannot be read from the old file storage", async () => {
     const { fixture, ends, run } = await copied({});
