@@ -4,7 +4,7 @@
 #   bao policy write raft-migration docs/openbao-policy.hcl
 #   bao token create -orphan -no-default-policy -policy=raft-migration -period=72h -field=token
 #
-# The program proves that no secret is lost, so this token can read every secret. Revoke it after the move.
+# The program compares the content before and after the move, so this token can read every secret. Revoke it after the move.
 # The token also works with the policy "default", but OpenBao parses that policy for every request, which slows down the comparisons.
 
 # Reads all content in every namespace. Without "sudo" OpenBao shows neither leases, tokens and audit devices nor settings.
@@ -71,12 +71,42 @@ path "+/+/+/identity/oidc/config" {
   allowed_parameters = { issuer = [], version = [] }
 }
 
-# The next two are used on the copy that the trial opens, never on the real server. Without the second, the trial cannot
-# prove that every storage entry opens on Raft.
+# The rules for sys/seal and sys/raw are used on test servers, never on the real server.
 path "sys/seal" {
   capabilities = ["update", "sudo"]
 }
+
+# The trial tests whether a storage entry can be decrypted, with a write that OpenBao always rejects. Keep this rule without
+# "read": it overrides the rule for "*", with which the token could read the unseal key and every private key there.
 path "sys/raw/*" {
+  capabilities = ["create", "update", "list", "sudo"]
+  required_parameters = ["compression_type"]
+  allowed_parameters = { compression_type = ["invalid"] }
+}
+
+# The trial and a rollback rewrite the mount tables, whose format differs between file storage and Raft.
+path "sys/raw/core/mounts*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/core/auth*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/core/local-mounts*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/core/local-auth*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/namespaces/+/core/mounts*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/namespaces/+/core/auth*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/namespaces/+/core/local-mounts*" {
+  capabilities = ["create", "read", "update", "delete", "list", "sudo"]
+}
+path "sys/raw/namespaces/+/core/local-auth*" {
   capabilities = ["create", "read", "update", "delete", "list", "sudo"]
 }
 

@@ -87,7 +87,7 @@ export async function runTrialMigration<T>(
   ctx: StepContext<"trial">,
   options: TrialOptions<T>,
 ): Promise<TrialResult<T>> {
-  const copy = await planCopy(ctx, options);
+  const copy = await planCopy(ctx, options, "trial");
   const { unsealMethod } = copy;
   const { facts, found } = await runTestServer(ctx, copy, async (running) => {
     const testedKey = unsealMethod === "secret" ? await provenKey(ctx) : undefined;
@@ -120,9 +120,8 @@ export async function readControl<T>(
   ctx: StepContext<"trial">,
   options: Omit<TrialOptions<T>, "needsControl">,
 ): Promise<{ readonly facts: Facts<"trial">; readonly found: T }> {
-  const { job, ...copy } = await planCopy(ctx, options);
-  const env = { ...job.env, ONLY_CONTROL: "yes" };
-  return runTestServer(ctx, { ...copy, job: { ...job, env } }, async ({ pod, bao, waitForLogLine }) => {
+  const copy = await planCopy(ctx, options, "control");
+  return runTestServer(ctx, copy, async ({ pod, bao, waitForLogLine }) => {
     await waitForLogLine("@start 3", ctx.input.copyTimeoutSeconds);
     await unsealTestServer(ctx, pod, () => provenKey(ctx), copy.port);
     return openAndRead(options)(bao, await ctx.token());
@@ -145,6 +144,7 @@ async function keepingAlive<T>({ bao }: RunningTestServer, work: Promise<T>): Pr
 async function planCopy<T>(
   ctx: StepContext<"trial">,
   options: Omit<TrialOptions<T>, "needsControl">,
+  starts: "trial" | "control",
 ): Promise<TestServerRun> {
   const { input } = ctx;
   const { release } = input;
@@ -164,8 +164,10 @@ async function planCopy<T>(
   };
   const memory = fitsMemory(copied?.observed);
   const isLarge = Number(copied?.observed.entries) > MANY_ENTRIES;
-  // The mount tables are repaired, and the entries are opened, through the raw storage endpoint.
-  const onRaft = trialConfig(source, { ...server, rawStorage: true });
+  // The raw storage endpoint gives a root token every key, so a start has it only to repair the mount tables or to open the
+  // entries. The control of a whole trial does neither.
+  const opens = options.open !== undefined;
+  const onRaft = trialConfig(source, { ...server, rawStorage: opens });
   const job = trialJob(input, {
     unsealMethod: pod.unsealMethod,
     trial,
@@ -178,17 +180,21 @@ async function planCopy<T>(
     secretFiles: {
       ...(downloadsPlugins && { "plugins.hcl": pluginConfig(source) }),
       ...options.raftConfig?.secretFiles,
-      "start-1.hcl": onRaft,
+      "start-1.hcl": trialConfig(source, { ...server, rawStorage: true }),
       "start-2.hcl": onRaft,
       "start-3.hcl": trialConfig(source, {
         ...server,
         path: "/scratch/file",
         onFile: true,
-        rawStorage: true,
+        rawStorage: opens && starts === "control",
       }),
       [`start-${UNLOADED_START}.hcl`]: onRaft,
     },
-    env: { TRIAL_ADDRESS: `127.0.0.1:${server.port}`, ...(memory && isLarge && FEWER_COLLECTIONS) },
+    env: {
+      TRIAL_ADDRESS: `127.0.0.1:${server.port}`,
+      ...(starts === "control" && { ONLY_CONTROL: "yes" }),
+      ...(memory && isLarge && FEWER_COLLECTIONS),
+    },
     memory,
     node: options.node,
   });

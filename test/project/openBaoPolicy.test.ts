@@ -8,7 +8,7 @@ import { TOKEN_PATHS } from "../../components/gate/read/server/readOpenBao";
 const RULES = new Map(
   [
     ...readFileSync(join(PROJECT_ROOT, "docs", "openbao-policy.hcl"), "utf8").matchAll(
-      /^path "([^"]+)" \{\n {2}capabilities = \[([^\]]*)\]\n\}$/gm,
+      /^path "([^"]+)" \{\n {2}capabilities = \[([^\]]*)\]$/gm,
     ),
   ].map(([, path = "", list = ""]) => [path, list.split(", ").map((one) => one.slice(1, -1))] as const),
 );

@@ -53,10 +53,16 @@ export function mountStorageOf(key: string): string | undefined {
   return MOUNT_PREFIX.exec(key)?.[0];
 }
 
-/** Returns a function that tells whether every name below a storage folder is known to be clean. */
+/**
+ * Returns a function that tells whether every name below a storage folder is known to be clean, or no longer matters because
+ * a deleted namespace has left the folder behind. OpenBao 2.6 refuses the proof's request there.
+ */
 export function cleanFolders(mounts: readonly Mount[]): (folder: string) => boolean {
   const rules = new Map(mounts.map((mount) => [mount.storage, ruleOf(mount)]));
+  const namespaces = new Set(mounts.map(({ storage }) => NAMESPACE_PREFIX.exec(storage)?.[0]));
   return (folder) => {
+    const namespace = NAMESPACE_PREFIX.exec(folder)?.[0];
+    if (namespace !== undefined && !namespaces.has(namespace)) return true;
     const storage = mountStorageOf(folder);
     if (storage !== undefined)
       return rules.get(storage)?.folder.test(folder.slice(storage.length + 1)) === true;

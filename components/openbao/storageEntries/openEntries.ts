@@ -1,4 +1,4 @@
-// Proves that a server can decrypt each storage entry under the name that the entry has on Raft.
+// Proves that a server can decrypt storage entries under the names that they have on Raft.
 //
 // File storage cleans a key before it makes a file name of it, so `bao operator migrate` copies the entry "a//b" as "a/b".
 // The bytes are equal, but the server asks for "a//b", and Raft no longer finds it. OpenBao's barrier binds each ciphertext
@@ -13,21 +13,25 @@ import { UnexpectedReply } from "../openBaoStatus";
 /** The permissions that the proof needs. They have no effect on a server without `raw_storage_endpoint`. */
 export const RAW_STORAGE = {
   path: "sys/raw/core/",
-  capabilities: ["create", "read", "update", "list", "sudo"],
+  capabilities: ["create", "update", "list", "sudo"],
 };
 
 /**
  * Reading an entry would send its plaintext to this machine, including the root key and private keys that no API exports. So
  * the proof asks to overwrite the entry with a compression that does not exist. OpenBao first decrypts the entry, to see how
- * it is compressed, and then rejects the request.
+ * it is compressed, and then rejects the request. docs/openbao-policy.hcl allows only this write, and no read.
  */
 const INVALID_WRITE = { compression_type: "invalid" };
 const DECRYPTED = /different compression scheme/;
-const NOT_FOUND = /invalid compression type/;
-/** OpenBao 2.6 reports a ciphertext that does not fit its key as a sealed namespace. */
-const WRONG_NAME = /message authentication failed|namespace is sealed/;
-/** Only these entries can be stored outside the barrier, like the keyring, the seal's entries and the headers of the UI. */
-const MAY_BE_OUTSIDE = /^(?:namespaces\/[^/]+\/)?core\/|^sys\/uiconfig_plaintext$/;
+const NOT_FOUND = /invalid compression type|entry does not exist/;
+/** OpenBao does not tell a client why it could not read the entry that is to be overwritten. */
+const NOT_DECRYPTED = /internal error/;
+/**
+ * The entries that are stored outside the barrier, or that sys/raw refuses: the keyring, the cluster's id, the seal's entries,
+ * the locks, and the headers of the UI.
+ */
+const OUTSIDE_BARRIER =
+  /^(?:namespaces\/[^/]+\/)?core\/(?:hsm\/|(?:canary-)?keyring|cluster\/local\/info|recovery-|seal-config|unseal-keys-backup|(?:initialize-)?lock|migration|poison-pill)|^sys\/uiconfig_plaintext$/;
 
 const ATTEMPTS = 3;
 const TIMEOUT_MS = 120_000;
@@ -99,16 +103,12 @@ class RawProbe {
 
   /** "exempt" is an entry that the barrier does not bind to a name, or that the test server has just deleted. */
   async open(key: string): Promise<"opens" | "fails" | "exempt"> {
-    const written = await this.send("PUT", key, "", INVALID_WRITE);
+    const written = await this.send("PUT", key, INVALID_WRITE);
     if (says(written, DECRYPTED)) return "opens";
     if (says(written, NOT_FOUND)) return (await this.isListed(key)) ? "fails" : "exempt";
-    // A write hides the cause of its failure. A read shows the cause, and has no plaintext to return.
-    const read = await this.send("GET", key, "?compressed=false&encoding=base64");
-    if (read.status === 200) return "opens";
-    if (says(read, WRONG_NAME)) return "fails";
-    if (read.status === 404 || (MAY_BE_OUTSIDE.test(key) && read.status === 400)) return "exempt";
-    if (read.status === 400) return "fails";
-    throw this.unexpected(read);
+    if (written.status === 404) return "exempt";
+    if (written.status !== 400 && !says(written, NOT_DECRYPTED)) throw this.unexpected(written);
+    return OUTSIDE_BARRIER.test(key) ? "exempt" : "fails";
   }
 
   private async isListed(key: string): Promise<boolean> {
@@ -116,12 +116,12 @@ class RawProbe {
     return (await this.list(key.slice(0, start))).includes(key.slice(start));
   }
 
-  private async send(method: string, key: string, query = "", body?: object): Promise<OpenBaoReply> {
+  private async send(method: string, key: string, body?: object): Promise<OpenBaoReply> {
     const call = { token: this.token, timeoutMs: TIMEOUT_MS, ...(body && { body }) };
     for (let attempt = 1; ; attempt++) {
       const started = performance.now();
       try {
-        const reply = await this.bao.request(method, `/v1/sys/raw/${encodePath(key)}${query}`, call);
+        const reply = await this.bao.request(method, `/v1/sys/raw/${encodePath(key)}`, call);
         this.window.record(performance.now() - started);
         if (reply.status === 403) throw this.unexpected(reply);
         return reply;

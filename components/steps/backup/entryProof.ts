@@ -111,7 +111,7 @@ export function explainForbidden({ input }: StepContext): (error: unknown) => ne
   return (error) => {
     if (!(error instanceof UnexpectedReply && error.status === 403)) throw error;
     throw new Refused(
-      `it is not proven that every storage entry opens on Raft, because the token lacks a permission on the test server (${error.message}). The server keeps running, and nothing was migrated`,
+      `it is not proven that the storage entries open on Raft, because the token lacks a permission on the test server (${error.message}). The server keeps running, and nothing was migrated`,
       "F27",
       supplyToken(input),
     );

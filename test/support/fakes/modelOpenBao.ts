@@ -86,19 +86,15 @@ export class ModelOpenBao implements OpenBao {
 
   close(): void {}
 
-  /** Answers as OpenBao 2.4.0 does when it is asked to write an entry with an invalid compression, or to read it. */
+  /** Answers as OpenBao 2.4.0 does when it is asked to write an entry with an invalid compression. It allows no read. */
   private raw(method: string, key: string): OpenBaoReply {
     const { raw = { "core/root-key": true } } = this.content;
     const failure = (status: number, ...errors: string[]) => ({ status, body: { errors } });
     if (method === "LIST") return listing(key, Object.keys(raw)) ?? failure(404);
-    if (raw[key] === undefined)
-      return method === "GET" ? failure(404) : failure(400, "invalid compression type");
-    if (raw[key])
-      return method === "GET"
-        ? ok({ value: "" })
-        : failure(400, "the entry uses a different compression scheme");
-    return method === "GET"
-      ? failure(400, "cipher: message authentication failed")
+    if (method === "GET") return failure(403, "permission denied");
+    if (raw[key] === undefined) return failure(400, "invalid compression type");
+    return raw[key]
+      ? failure(400, "the entry uses a different compression scheme")
       : failure(500, "internal error");
   }
 

@@ -229,7 +229,7 @@ function findMissingCapabilities(
     const has = Object.hasOwn(granted, path) ? granted[path]! : [];
     const enough = has.includes("root") || wanted.every((one) => has.includes(one));
     const effect =
-      path === RAW_STORAGE.path ? ", so it is not proven that every storage entry opens on Raft" : "";
+      path === RAW_STORAGE.path ? ", so it is not proven that the storage entries open on Raft" : "";
     return enough ? [] : [`${path} needs ${wanted.join("+")}, has ${has.join("+") || "nothing"}${effect}`];
   });
 }

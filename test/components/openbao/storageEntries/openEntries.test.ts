@@ -26,6 +26,25 @@ describe("openEntries", () => {
     assert.deepEqual((await openEntries(bao, "token", ALL)).unopened, ["logical/kv/b"]);
   });
 
+  it("excuses in core/ only the entries outside the barrier, and reads no entry to tell them apart", async () => {
+    const outside = [
+      "keyring",
+      "hsm/barrier-unseal-keys",
+      "recovery-key",
+      "recovery-config",
+      "unseal-keys-backup",
+      "lock",
+    ];
+    const inside = ["core/mounts/copied", "core/plugin-catalog/secret/a/b", "core/root-key"];
+    const keys = [...outside.map((name) => `core/${name}`), ...inside];
+    const server = serverWith(Object.fromEntries(keys.map((key) => [key, false])));
+    assert.deepEqual((await openEntries(server, "token", ALL)).unopened, inside);
+    assert.deepEqual(
+      server.requests.filter((one) => one.startsWith("GET")),
+      [],
+    );
+  });
+
   for (const path of ["sys/raw/", "sys/raw/logical/", "sys/raw/logical/secret-name"])
     it(`fails without quoting a name if ${path} answers with a server error`, async () => {
       const server = serverWith({ "logical/secret-name": true });

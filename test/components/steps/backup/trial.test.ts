@@ -9,7 +9,8 @@ import {
   saveInventory,
 } from "../../../../components/openbao/inventory/inventoryStore";
 import type { AnyContext } from "../../../../components/run/step";
-import { trial } from "../../../../components/steps/backup/trial";
+import { readControl } from "../../../../components/server/trialRun";
+import { trial, tryWhileStopped } from "../../../../components/steps/backup/trial";
 import { runMigrateJob } from "../../../../components/steps/cutover/runMigrateJob";
 import { served } from "../../../support/comparing";
 import { StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
@@ -50,14 +51,15 @@ async function listed({ hasPlugin = true, more = {} } = {}) {
   const { jobs, ends, copy } = trialJobs(fixture, (_job, start) =>
     start === 4 ? plugins : start === 3 ? file : raft,
   );
+  const contextWith = (input: Partial<AnyContext["input"]> = {}): AnyContext => ({
+    ...fixture.with(input),
+    bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)),
+  });
   const run = async (input: Partial<AnyContext["input"]> = {}) => {
-    const context: AnyContext = {
-      ...fixture.with(input),
-      bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)),
-    };
+    const context = contextWith(input);
     return trial.verify(context, await trial.act(context));
   };
-  return { fixture, kube, live, raft, file, plugins, before, jobs, said, ends, run };
+  return { fixture, kube, live, raft, file, plugins, before, jobs, said, ends, contextWith, run };
 }
 
 describe("the comparison in the trial migration (F23)", () => {
@@ -203,14 +205,14 @@ describe("a storage entry that cannot be decrypted on the trial's copy (F119)", 
     await refuses(run(), "F119", /would lose 1 storage entry/);
   });
 
-  it("cannot be ruled out with a token that may not read sys/raw, so the trial refuses and does not report 0 lost", async () => {
+  it("cannot be ruled out with a token that may not use sys/raw, so the trial refuses and does not report 0 lost", async () => {
     const { fixture, live, said } = await listed();
     const { copy } = trialJobs(fixture, modelContent);
     const bao = intercepted(
       { bao: (pod) => (pod === "trial" ? copy() : served(fixture.context, new ModelOpenBao(live))(pod)) },
       ({ path }) => (path.startsWith("/v1/sys/raw/core/root-key") ? { status: 403, body: {} } : undefined),
     );
-    await refuses(trial.act({ ...fixture.context, bao }), "F27", /not proven that every storage entry opens/);
+    await refuses(trial.act({ ...fixture.context, bao }), "F27", /not proven that the storage entries open/);
     assert.doesNotMatch(said.join(), /lost/);
   });
 });
@@ -246,6 +248,29 @@ describe("the trial of stage cutover", () => {
     assert.deepEqual([reused, compared], [true, undefined]);
     assert.match(JSON.stringify(jobs[1]?.spec?.template.spec), /"ONLY_CONTROL","value":"yes"/);
     assert.equal(await saved(), await digestOf(file));
+  });
+
+  it("enables the raw endpoint only in the starts that repair the mount tables or open the entries", async () => {
+    const { fixture, kube, contextWith, again } = await afterTrial();
+    const rawStarts = (): number[] => {
+      const secrets = kube.writes.map(({ body }) => (body as { data?: Record<string, string> })?.data);
+      const files = secrets.findLast((data) => data?.["start-1.hcl"] !== undefined)!;
+      return [1, 2, 3, 4].filter((n) => atob(files[`start-${n}.hcl`]!).includes("raw_storage_endpoint"));
+    };
+    await again();
+    assert.ok(rawStarts().includes(3));
+    await fixture.done("key-proof-cutover", {
+      ...(await fixture.context.journal.done("key-proof"))?.observed,
+      mounts: "other",
+    });
+    await again();
+    assert.deepEqual(rawStarts(), [1, 2, 4]);
+    // A control that reads the issuers, and a trial of a stopped server, open no entry.
+    const context = contextWith();
+    await readControl(context, { quiet: [], node: undefined, read: () => Promise.resolve() });
+    assert.ok(!rawStarts().includes(3));
+    await tryWhileStopped(context);
+    assert.deepEqual(rawStarts(), [1]);
   });
 
   it("finds an entry that cannot be decrypted and was written after stage backup (F119)", async () => {
