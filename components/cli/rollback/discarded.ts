@@ -50,7 +50,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
         if (found === undefined) return [];
         return [
           ...found.rows,
-          ...briefingRow("Kept", `a Raft snapshot and the names of the lost items, in ${FOLDER}/`),
+          ...briefingRow("Kept", `a Raft snapshot and the names of the counted items, in ${FOLDER}/`),
         ];
       } catch (error) {
         return briefingRow(
@@ -76,7 +76,9 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
             all.map((name) => `${what} ${JSON.stringify(name)}\n`),
           );
           replacePrivateFile(prepareFile(".txt"), names.join(""));
-          lines.push(`The names of the lost items are in ${base}.txt.`);
+          lines.push(
+            `The names of the counted items, and of any that were not compared, are in ${base}.txt.`,
+          );
         }
         const seconds = config.copyTimeoutSeconds;
         const saved = await onLeader(({ bao, token }) =>

@@ -13,7 +13,8 @@ export type Loss = Readonly<Record<"new" | "changed" | "deleted" | "not compared
 
 /**
  * Compares the list of OpenBao's content from just before the switch to Raft with the current list on Raft.
- * The rollback loses the new and changed items, and brings the deleted items back.
+ * The rollback loses the new and changed items, and brings the deleted items back. In a large store, the earlier list has
+ * the values of only a sample, so the other secrets are "not compared".
  */
 export function computeLoss(atStop: Inventory, onRaft: Inventory): Loss {
   const old = new Map(atStop.entries.map((entry) => [entry.id, entry]));
@@ -42,8 +43,9 @@ export function describeLoss(
 ): string[] {
   const unread = [
     ...(loss["not compared"].length > 0 ? [amount(loss["not compared"].length, "item")] : []),
-    ...onRaft.notCompared.map((path) => clean(path)),
+    ...new Set([...atStop.notCompared, ...onRaft.notCompared].map((path) => clean(path))),
   ];
+  const counted = `${loss.new.length} new and ${loss.changed.length} changed items since shortly before the stop. ${amount(loss.deleted.length, "deleted item")} will reappear`;
   const external = mounts
     .filter(({ isQuiet }) => !isQuiet)
     .map(({ path, type }) => {
@@ -51,11 +53,13 @@ export function describeLoss(
       return `${clean(path)} (${clean(type)}; ${amount(now, "lease")} now, ${then} before the cutover)`;
     });
   return [
+    ...briefingRow("Counted", unread.length > 0 ? `INCOMPLETE: at least ${counted}` : counted),
     ...briefingRow(
-      "Counted",
-      `${loss.new.length} new and ${loss.changed.length} changed items since shortly before the stop. ${amount(loss.deleted.length, "deleted item")} will reappear`,
+      "Not read",
+      unread.length > 0
+        ? `${listFirst(unread)}. Any change to these is lost, too, and is not in the count`
+        : undefined,
     ),
-    ...briefingRow("Not read", unread.length > 0 ? listFirst(unread) : undefined),
     ...briefingRow(
       "Warning",
       external.length > 0

@@ -31,8 +31,35 @@ describe("the list of what a rollback with --discard-writes would lose", () => {
       inventory({}, { unlisted: ["kv/"], notCompared: ["kv/ (LIST answered 500)"] }),
     ];
     const text = describeLoss(computeLoss(atStop, onRaft), atStop, onRaft, []).join(" ");
-    assert.match(text.replace(/\s+/g, " "), /0 deleted items.* Not read 1 item, kv\/ \(LIST answered 500\)$/);
+    assert.match(
+      text.replace(/\s+/g, " "),
+      /INCOMPLETE.* 0 deleted items.* Not read 1 item, kv\/ \(LIST answered 500\)\. Any change/,
+    );
   });
+
+  const described = (atStop: Inventory, onRaft: Inventory): string =>
+    describeLoss(computeLoss(atStop, onRaft), atStop, onRaft, []).join(" ").replace(/\s+/g, " ").trim();
+
+  it("says that the count is incomplete if only a sample of the values is known from before the stop", () => {
+    const all = inventory({ sampled: "a", other: "a" });
+    const entries = all.entries.map((one) => (one.name === "other" ? { ...one, digests: [] } : one));
+    assert.match(
+      described({ ...all, entries }, inventory({ sampled: "a", other: "b" })),
+      /^Counted INCOMPLETE: at least 0 new and 0 changed .* Not read 1 item\. Any change to these is lost, too, and is not in the count$/,
+    );
+  });
+
+  it("says that the count is incomplete if a folder could not be listed before the stop", () =>
+    assert.match(
+      described(inventory({}, { notCompared: ["kv/ (LIST answered 500)"] }), inventory({})),
+      /INCOMPLETE.* Not read kv\//,
+    ));
+
+  it("has no reservation if every item was compared", () =>
+    assert.equal(
+      described(inventory({ one: "a" }), inventory({ one: "b" })),
+      "Counted 0 new and 1 changed items since shortly before the stop. 0 deleted items will reappear",
+    ));
 
   it("warns that database logins may break if a database mount has new leases, although no item differs", () => {
     const [atStop, onRaft] = [inventory({}), inventory({}, { counts: { leases: { "db/": 1 } } })];
