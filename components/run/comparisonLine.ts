@@ -11,7 +11,7 @@ export type ComparisonCounts = Readonly<Partial<Comparison & TrialComparison & E
 export const ON_TRIAL_COPY = "on a trial copy";
 
 const SAMPLE_REASON =
-  ", because a large store is compared by its lists and a sample of each mount. The cutover verifies all their storage entries";
+  ", because a large store is compared by its lists and a sample of each mount. The cutover verifies the bytes of all their storage entries";
 
 /** Formats a number of items, such as "1 item" or "1,204 items". */
 export function formatItems(count: number): string {

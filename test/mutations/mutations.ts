@@ -467,7 +467,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     bug: "cleaned name",
-    says: "the trial compares the content, but does not check that a test server can decrypt every storage entry",
+    says: "the trial compares the content, but does not check that a test server can decrypt the storage entries",
     guard: "components/server/trialRun.ts",
     find: "await open?.(bao, token);",
     by: "",

@@ -1,5 +1,5 @@
-// Decides whether "0 lost" may follow the count of a verified copy. Equal bytes are not enough for that: each entry must also
-// open under its name, and the issuer of identity tokens must have been written again.
+// Decides whether "0 lost" may follow the count of a verified copy. Equal bytes are not enough for that: each entry whose name
+// could change must also open, and the issuer of identity tokens must have been written again.
 import { isEntryOf, lastDone, type JournalEntry } from "../../cluster/journal";
 import { pendingIssuers } from "../../run/issuerRecord";
 

@@ -1,5 +1,6 @@
 // Chooses the KV secrets whose values are compared in a large store. The migration method migrate verifies every storage
-// entry by its hash, and proves that it opens, so reading through the API only has to show that each mount loads.
+// entry by its hash, and opens those whose names could change, so reading through the API only has to show that each mount
+// loads. The other KV v2 secrets are never decrypted.
 import type { Inventory, InventoryEntry } from "./entries";
 
 /** A store with at most this many items is compared completely. */

@@ -15,7 +15,7 @@ import type { ComparisonFields } from "../../run/stepInput";
 /**
  * Looks for new entries that would not open on Raft, and adds the digests of the secrets to the inventory, which has only
  * their names so far.
- * @returns undefined if only a new trial can tell whether every entry opens
+ * @returns undefined if only a new trial can tell whether the new entries open
  * @throws Refused if an entry does not open
  */
 export function examineSinceTrial(

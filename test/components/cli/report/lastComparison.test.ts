@@ -79,7 +79,7 @@ describe("the closing summary after a verified copy", () => {
         "Copied and verified 1,223 storage entries: 0 lost.",
     ));
 
-  it('says "0 lost" only if every entry was decrypted in the trial and the issuer of identity tokens was restored', () => {
+  it('says "0 lost" only if the trial has opened the entries and the issuer of identity tokens was restored', () => {
     const [, carried] = CARRIED as [Entry, Entry];
     const compared: Entry = ["compare-cutover", "done", COUNTS];
     const recorded: Entry = ["issuer-record", "done", { issuers: { "": "https://id.example.test" } }];
