@@ -29,6 +29,9 @@ const HOLDER = "openbao-raft-volume-holder";
 const HOLD_SECONDS: Readonly<Record<OutageDriver, number>> = { cluster: 15, run: 600 };
 const START_SECONDS = 60;
 const FOLLOW_MS = 500;
+/** The sources of a PersistentVolume that is attached to one node. The classes gp2 on EKS and standard on GKE use in-tree ones. */
+const ATTACHED =
+  /^(?:csi|awsElasticBlockStore|gcePersistentDisk|azureDisk|cinder|vsphereVolume|portworxVolume|rbd|iscsi|fc|flexVolume)$/;
 
 /**
  * Starts the holder beside the server, directly before the stop, unless it would not help. An outage also ends without it,
@@ -128,7 +131,7 @@ function claimOf({ input }: StepContext, template: ServerVolume): string {
   return `${template}-${input.release}-0`;
 }
 
-/** Returns the server's CSI volumes. @param withExclusive true to include those that no second pod may mount */
+/** Returns the server's attachable volumes. @param withExclusive true to include those that no second pod may mount */
 async function attachedVolumes(ctx: StepContext, withExclusive = false): Promise<ServerVolume[]> {
   const { kube, input } = ctx;
   const claims = await kube.list(`/api/v1/namespaces/${input.namespace}/persistentvolumeclaims`);
@@ -140,7 +143,7 @@ async function attachedVolumes(ctx: StepContext, withExclusive = false): Promise
     const volume = await kube
       .find(`/api/v1/persistentvolumes/${encodeURIComponent(name)}`)
       .catch(ifForbidden(undefined));
-    return at(volume, "spec", "csi") === undefined ? [] : [template];
+    return Object.keys(at(volume, "spec") ?? {}).some((key) => ATTACHED.test(key)) ? [template] : [];
   });
   return (await Promise.all(found)).flat();
 }

@@ -70,6 +70,13 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     );
   });
 
+  for (const source of ["awsElasticBlockStore", "gcePersistentDisk", "azureDisk", "iscsi"])
+    it(`is started for a volume with the in-tree source ${source}`, async () => {
+      const { context, holder } = serverOn({ [source]: {} });
+      await holdVolumes(context, "cluster");
+      assert.notEqual(holder(), undefined);
+    });
+
   it("is not started for a local volume", async () => {
     const { context, holder } = serverOn({ local: { path: "/data" } });
     await holdVolumes(context, "cluster");
