@@ -99,10 +99,11 @@ export const CLUSTER_READS: readonly KubePermission[] = [
  * on which port that server listens, and leaves the question to step network-probe. Without listing the Kustomizations
  * of all namespaces, it looks for other readers of a file in Git only among those beside the release's own. Without
  * listing the Prometheus Operator's objects of all namespaces, it finds only the monitors in OpenBao's namespace, and does
- * not know whether a Prometheus loads the alerts.
+ * not know whether a Prometheus loads the alerts. Without the ConfigMaps of kube-system, it does not recognise the Cluster
+ * Autoscaler.
  */
 export const SPARED_READS: readonly KubePermission[] = [
-  ...permissions("get", "nodes/proxy"),
+  ...permissions("get", "nodes/proxy configmaps"),
   ...permissions("list", "persistentvolumeclaims pods"),
   ...permissions("list", "cronjobs jobs", "batch"),
   ...permissions("list", "deployments statefulsets daemonsets", "apps"),

@@ -34,7 +34,7 @@ import { readServers, type ServerAnswers, type ServerClients } from "./server/re
 import type { ServerRevision } from "./server/readRevisions";
 import type { PeerLogs } from "./server/readPeerLogs";
 import { readSymptoms, type Elections, type NextPodView } from "./server/readSymptoms";
-import { readSuccessors, readUnplacedFollower } from "./server/readSuccessors";
+import { readNodeAutoscaler, readSuccessors, readUnplacedFollower } from "./server/readSuccessors";
 import type { Findings } from "../../server/successor/findings";
 import type { UnplacedFollower } from "../../server/successor/followerPlaces";
 import type { PodTrouble } from "../../server/podTrouble";
@@ -139,6 +139,8 @@ export interface ClusterState extends FluxState {
   readonly successors: Observed<Findings>;
   /** The first follower that spread constraints or anti-affinity would keep from every node. */
   readonly unplacedFollower: Observed<UnplacedFollower | undefined>;
+  /** What adds nodes for the followers on demand, such as "Karpenter". */
+  readonly nodeAutoscaler: Observed<string | undefined>;
   readonly token: Observed<TokenView>;
   /**
    * The secrets engines that have leases. Read only if stage harden will revoke the root token and
@@ -309,6 +311,7 @@ export async function readClusterState(
     ...readSymptoms(reader, { ...cluster, servers: servers.servers, journal: cluster.parts.journal }),
     admission,
     successors: readSuccessors(reader, cluster),
+    nodeAutoscaler: readNodeAutoscaler(reader, cluster.parts.statefulSet, nodes.parts.nodes),
     unplacedFollower: readUnplacedFollower(reader, cluster, nodes.parts.nodes),
     volumeUsers: mapObserved(known(cluster), "the users of the volumes", (started) =>
       readVolumeUsers(reader, { ...started, claims: claimObjects }),

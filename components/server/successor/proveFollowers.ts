@@ -4,6 +4,7 @@ import type { V1Pod } from "@kubernetes/client-node";
 import { withoutCopyContainer } from "../../cluster/copyContainer";
 import { dryRun } from "../../cluster/dryRun";
 import { nameOf } from "../../cluster/fields";
+import { findNodeAutoscaler } from "../../cluster/nodeAutoscaler";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { docsPath, setConfig } from "../../config/commands";
 import { probeResources } from "../../jobs/start/podResources";
@@ -44,6 +45,11 @@ export async function proveFollowers(
       place,
     );
     for (const clause of result.unproven) ctx.log(`Warning: it is not proven ${clause}.`);
+    // A test pod is bound to the present nodes, so it makes no pool grow.
+    const tried = around.nodes.filter(({ name }) => nodes.includes(name));
+    const autoscaler = result.isUnschedulable && (await findNodeAutoscaler(kube, tried));
+    if (autoscaler)
+      return ctx.log(`Warning: no node has room for ${nameOf(pod)} now, so ${autoscaler} has to add one.`);
     if (result.problems.length > 0) {
       const { why, remedy } = summarize(result.problems);
       throw new Refused(`the server was not stopped, because a follower could not start: ${why}`, "I42", [

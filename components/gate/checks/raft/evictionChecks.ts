@@ -12,6 +12,7 @@ import {
 import { isPastOldServer, isPastStage } from "../../derived/progress";
 import { ASKS_FOR_EVICTION } from "../../../jobs/podEviction";
 import type { NodeView, StatefulSetView } from "../../../cluster/readWorkload";
+import { isOfKarpenter } from "../../../cluster/nodeAutoscaler";
 import { kubectl } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
 import { serverValues } from "../shared/valuesRemedy";
@@ -154,15 +155,12 @@ function findEvictionAnnotations({ evictionMarks }: StatefulSetView): string[] {
     .map(([key]) => `annotation ${key}`);
 }
 
-function findNodeRisks(
-  { name, labels, taints, unschedulable }: NodeView,
-  { evictionMarks }: StatefulSetView,
-): string[] {
+function findNodeRisks(node: NodeView, { evictionMarks }: StatefulSetView): string[] {
+  const { name, taints, unschedulable } = node;
   const removalTaints = taints
     .filter((taint) => REMOVAL_TAINTS.includes(taint.key))
     .map((taint) => taint.key);
-  const karpenter =
-    Object.hasOwn(labels, "karpenter.sh/nodepool") && evictionMarks["karpenter.sh/do-not-disrupt"] !== "true";
+  const karpenter = isOfKarpenter(node) && evictionMarks["karpenter.sh/do-not-disrupt"] !== "true";
   return [
     ...removalTaints.map((key) => `node ${name} is about to be removed (taint ${key})`),
     ...(unschedulable ? [`node ${name} is cordoned`] : []),

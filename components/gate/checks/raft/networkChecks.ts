@@ -9,6 +9,7 @@ import {
   unclear,
   unread,
   type Check,
+  type Judgement,
 } from "../check";
 import { fittingNodes, countTopologyDomains } from "../../../cluster/nodeFit";
 import { isDataMigrated, isPastStage } from "../../derived/progress";
@@ -26,6 +27,9 @@ import { runStage, stayWithOneNode } from "../shared/remedyParts";
 import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects";
 import { keepRest, VALUES } from "../../../chart/values";
 
+const LET_POOL_GROW =
+  "Make sure that the limits of the node pool allow the new nodes. A follower that gets no node within podTimeoutSeconds is removed again, and OpenBao stays available.";
+
 /**
  * Checks that the cluster has enough nodes for the servers, and that network policies and Services let the
  * servers and their clients connect.
@@ -42,8 +46,8 @@ export const networkChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     examines:
-      "the nodes that are ready, schedulable, and match the pods' tolerations and selectors, and what the anti-affinity and the topology spread constraints allow beside the other pods of the namespace",
-    judge: withFollowersDue(({ statefulSet, nodes, unplacedFollower }, config) => {
+      "the nodes that are ready, schedulable, and match the pods' tolerations and selectors, and what the anti-affinity and the topology spread constraints allow beside the other pods of the namespace. With Karpenter or the Cluster Autoscaler, too few nodes are only a warning",
+    judge: withFollowersDue(({ statefulSet, nodes, unplacedFollower, nodeAutoscaler }, config) => {
       const expected = `a node for each of ${amount(config.replicas, "server")}`;
       return judgeExisting(statefulSet, "the StatefulSet", expected, (set) =>
         judgeObserved(nodes, expected, (all) => {
@@ -51,7 +55,15 @@ export const networkChecks: readonly Check[] = [
           const hosts = new Set(fitting.map((node) => node.hostname)).size;
           const requiresSpread = set.spreadKeys.length > 0;
           const found = `${hosts} of ${all.length} nodes can run a server${requiresSpread ? "" : " (no required anti-affinity)"}`;
-          if (hosts < (requiresSpread ? config.replicas : 1)) return fail(found, expected);
+          const autoscaler = hosts > 0 ? valueOr(nodeAutoscaler, undefined) : undefined;
+          const tooFew = (why: string): Judgement =>
+            autoscaler === undefined
+              ? fail(why, expected)
+              : {
+                  ...fail(`${why}, but ${autoscaler} may add nodes`, expected, LET_POOL_GROW),
+                  isOnlyWarning: true,
+                };
+          if (hosts < (requiresSpread ? config.replicas : 1)) return tooFew(found);
           // With required anti-affinity, each topology key needs as many distinct values as there are
           // replicas. For example, each zone can run only one server.
           const scarceKey = set.spreadKeys
@@ -60,7 +72,7 @@ export const networkChecks: readonly Check[] = [
           if (scarceKey === undefined) {
             const unplaced = valueOr(unplacedFollower, undefined);
             if (unplaced !== undefined && unplaced.ordinal < config.replicas)
-              return fail(describeUnplaced(unplaced, config.release), expected);
+              return tooFew(describeUnplaced(unplaced, config.release));
             // A waiver of a passing check is an error. This waiver also turns off the followers' test pods, so the
             // check fails while it is set.
             return config.replicas > 1 && config.waivers.some(({ check }) => check === FOLLOWER_NODES_CHECK)
@@ -71,7 +83,7 @@ export const networkChecks: readonly Check[] = [
           const foundWithTopology = `${found}, with ${amount(places, "value")} of ${key} (required anti-affinity)`;
           return unlabelled.length > 0
             ? unclear(`${foundWithTopology}; without that label: ${shortList(unlabelled)}`, expected)
-            : fail(foundWithTopology, expected);
+            : tooFew(foundWithTopology);
         }),
       );
     }),
@@ -79,7 +91,7 @@ export const networkChecks: readonly Check[] = [
       `Add, uncordon or label nodes, or change ${VALUES.nodeSelector}, ${VALUES.tolerations}, ${VALUES.affinity} or ${VALUES.topologySpreadConstraints} in the Helm values.`,
       keepRest(VALUES.nodeSelector, VALUES.tolerations, VALUES.affinity, VALUES.topologySpreadConstraints),
       ...(config.replicas > 1 ? stayWithOneNode() : []),
-      "If your node pool grows on demand, waive this check. A follower that gets no node is removed again:",
+      "If your node pool grows on demand in another way, waive this check. A follower that gets no node is removed again:",
       waive(FOLLOWER_NODES_CHECK, "The node pool grows on demand", config, now),
     ],
   },

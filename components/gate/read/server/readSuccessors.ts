@@ -1,13 +1,15 @@
 import type { V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { nameOf } from "../../../cluster/fields";
 import type { KubeObject } from "../../../cluster/kubeObject";
-import { ordinalOf, type NodeView } from "../../../cluster/readWorkload";
+import { ordinalOf, type NodeView, type StatefulSetView } from "../../../cluster/readWorkload";
 import { podNames } from "../../../server/serverState";
 import { PROVEN, type Findings } from "../../../server/successor/findings";
 import { findUnplacedFollower, type UnplacedFollower } from "../../../server/successor/followerPlaces";
 import { previewSuccessors } from "../../../server/successor/preview";
 import { ADMISSION_TIMEOUT_FACTOR } from "../cluster/readAdmission";
-import { known, observe, type Observed } from "../observed";
+import { findNodeAutoscaler } from "../../../cluster/nodeAutoscaler";
+import { fittingNodes } from "../../../cluster/nodeFit";
+import { known, observe, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
 
 interface Raw {
@@ -45,5 +47,16 @@ export async function readUnplacedFollower(
   const around = { nodes: nodes.value, pods: pods.value as readonly V1Pod[] };
   return observe("the followers' nodes", timeoutMs, async () =>
     findUnplacedFollower(set.value as V1StatefulSet, config.replicas, around),
+  );
+}
+
+export async function readNodeAutoscaler(
+  reader: Reader,
+  pendingSet: Promise<Observed<StatefulSetView | undefined>>,
+  nodes: Promise<Observed<readonly NodeView[]>>,
+): Promise<Observed<string | undefined>> {
+  const [set, all] = [valueOr(await pendingSet, undefined), valueOr(await nodes, [])];
+  return reader.read("the node autoscaler", (kube) =>
+    findNodeAutoscaler(kube, set ? fittingNodes(set, all) : []),
   );
 }

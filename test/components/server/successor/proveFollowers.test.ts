@@ -65,6 +65,20 @@ describe("the proof that the followers can start (hazard I42)", () => {
     assert.deepEqual(fixture.kube.writes.filter(isBesideProof), []);
   });
 
+  for (const [autoscaler, path, object] of [
+    ["Karpenter", "/api/v1/nodes/node-2", { metadata: { labels: { "karpenter.sh/nodepool": "default" } } }],
+    ["the Cluster Autoscaler", "/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status", {}],
+  ] as const)
+    it(`only warns if no node has room for a follower, but ${autoscaler} can add one`, async () => {
+      const fixture = cluster(secondIsFull);
+      fixture.kube.patch(path, object);
+      await proveFollowers(fixture.context);
+      assert.match(
+        fixture.said.join(),
+        new RegExp(`no node has room for openbao-2 now, so ${autoscaler} has`),
+      );
+    });
+
   it("starts no test pod for a single replica, or with a waiver", async () => {
     const fixture = cluster(secondIsFull);
     for (const input of [{ replicas: 1 }, { followerNodesWaived: true }, { nextStartWaived: true }])

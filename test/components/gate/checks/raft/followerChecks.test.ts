@@ -319,6 +319,17 @@ describe("the checks that there are nodes for the followers (I42)", () => {
     assert.match(remedy, /waivers\[0\]\.check=nodes-for-replicas.*waivers\[0\]\.expires=2026-12-24/);
   });
 
+  it("only warn of too few nodes if Karpenter manages a node that can run a server", async () => {
+    const fixture = standaloneFixture().patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
+    const managed = { metadata: { labels: { "karpenter.sh/nodepool": "default" } } };
+    assert.equal(blocks(await reportOn(fixture.patch("/api/v1/nodes/node-2", managed))), true);
+    assert.equal(blocks(await reportOn(fixture.patch("/api/v1/nodes/node-1", managed))), false);
+    assert.match(
+      (await complaints(fixture)).join(),
+      /nodes-for-replicas: 2 of 3 .*, but Karpenter may add nodes/,
+    );
+  });
+
   it("can be waived for a node pool that grows on demand", async () => {
     const fixture = standaloneFixture().patch("/api/v1/nodes/node-2", { spec: { unschedulable: true } });
     assert.equal(blocks(await reportOn(fixture, waiver("nodes-for-replicas"))), false);
