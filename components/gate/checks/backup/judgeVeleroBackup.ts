@@ -13,7 +13,7 @@ const VELERO_HOURS = 48;
 const RUNNING = ["New", "Queued", "ReadyToStart", "InProgress", "WaitingForPluginOperations", "Finalizing"];
 
 export function expectedBackup({ release }: MigrationConfig): string {
-  return `a Completed Velero backup, at most ${VELERO_HOURS} hours old, with the data of the claim data-${release}-0`;
+  return `a finished Velero backup, at most ${VELERO_HOURS} hours old, with the data of the claim data-${release}-0`;
 }
 
 /** The judgement has a remedy only if a new backup is not all that the user needs. */
@@ -26,7 +26,10 @@ export function judgeVeleroBackup(
   const expected = expectedBackup(config);
   if (RUNNING.includes(phase))
     return fail(`${name} has not finished (${phase})`, expected, `Wait until ${name} is Completed.`);
-  if (phase !== "Completed") return fail(`${name} is ${phase}`, expected);
+  // One failed item anywhere makes a Backup PartiallyFailed. It counts if Velero names this claim among what it has stored.
+  const namesClaim = backup.copies.some(({ isOfClaim }) => isOfClaim) || backup.snapshots.namesClaim;
+  if (phase !== "Completed" && !(phase === "PartiallyFailed" && namesClaim))
+    return fail(`${name} is ${phase}`, expected);
   if (lostLocation !== undefined)
     return fail(
       `${name} is stored at ${lostLocation}, which is Unavailable`,
@@ -38,7 +41,9 @@ export function judgeVeleroBackup(
   if ((timeOf(backup.expiresAt) ?? Infinity) <= (timeOf(state.takenAt) ?? 0))
     return fail(`${name} has expired, so Velero is about to delete it`, expected);
   const data = judgeData(backup, config, expected);
-  return data.verdict === "pass" ? pass(`${age.found}, ${data.found}`, expected) : data;
+  return data.verdict === "pass"
+    ? pass(`${age.found}, ${phase === "Completed" ? "" : `is ${phase}, but `}${data.found}`, expected)
+    : data;
 }
 
 function judgeData(backup: VeleroView, config: MigrationConfig, expected: string): Judgement {

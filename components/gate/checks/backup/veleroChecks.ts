@@ -50,7 +50,7 @@ export const veleroChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     examines:
-      "each Velero Backup of the namespace: its phase, its age, and whether it has the data of the present claim data-<release>-0. That takes a PodVolumeBackup or DataUpload with the claim's UID and a snapshotID, or a ready VolumeSnapshot. Without those, there must be a snapshot for each bound claim, and no reason for Velero to skip this one",
+      "each Velero Backup of the namespace: its phase, its age, and whether it has the data of the present claim data-<release>-0. That takes a PodVolumeBackup or DataUpload with the claim's UID and a snapshotID, or a ready VolumeSnapshot. Without those, there must be a snapshot for each bound claim, and no reason for Velero to skip this one. That count is not enough for a Backup that is PartiallyFailed",
     judge: (state, config) =>
       judgeBackups(state, (backups) => {
         const judgements = backups.map((backup) => judgeVeleroBackup(backup, state, config));

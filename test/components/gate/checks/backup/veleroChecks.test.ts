@@ -51,6 +51,13 @@ describe("a Velero backup that copies the volume (I25)", () => {
       );
     });
 
+    it(`is accepted although it is PartiallyFailed, but only if its ${kind} of the claim is Completed`, async () => {
+      const partial = (changes = {}) =>
+        addCopy(addBackup(veleroFixture(), { status: { phase: "PartiallyFailed" } }), changes);
+      assert.match(await judge(partial()), /^PASS: .* is PartiallyFailed, but has a /);
+      assert.match(await judge(partial({ status: { phase: "Failed" } })), /^FAIL: .* is Failed$/);
+    });
+
     it(`is refused if its ${kind} is of an earlier claim of the same name`, async () => {
       const other = { labels: { "velero.io/pvc-uid": "another" } };
       assert.match(await judge(copied(other)), /^FAIL: daily has the data of another claim/);

@@ -104,9 +104,11 @@ export const backupHazards: readonly PlantedHazard[] = [
   },
   {
     check: "velero-backup",
-    title: "a backup that is PartiallyFailed (F31)",
-    beside: ["volume-users"],
-    plant: (fixture) => addFileBackup(fixture, { status: { phase: "PartiallyFailed" } }),
+    title: "a backup that is PartiallyFailed, and does not name the data claim (F31)",
+    plant: (fixture) =>
+      addBackup(fixture, {
+        status: { phase: "PartiallyFailed", csiVolumeSnapshotsAttempted: 2, csiVolumeSnapshotsCompleted: 2 },
+      }),
     found: /daily is PartiallyFailed/,
   },
   {
