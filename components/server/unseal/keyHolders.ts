@@ -2,6 +2,7 @@
 // prints the command that they must run, and polls the server's seal status.
 import type { V1PodSpec } from "@kubernetes/client-node";
 import { serverContainer } from "../../cluster/serverContainer";
+import { isFollowerStep } from "../../cluster/stepIds";
 import { sealStatusIfUp } from "../../openbao/openBaoStatus";
 import type { StepContext } from "../../run/step";
 import { untilServer } from "../crashLog";
@@ -165,9 +166,12 @@ class ProgressReporter {
     const wrong = isReset
       ? "The server has discarded the key shares entered so far: at least one of them was wrong, or the server has restarted. Nothing is lost, but all of them must be entered again. "
       : "";
+    const joins = isFollowerStep(this.ctx.input.step)
+      ? 'While it joins, it answers even a correct last share with "Sealed true". Enter nothing more unless this run asks. '
+      : "";
     this.reportedProgress = progress;
     this.ctx.log(
-      `${this.heading} ${this.pod} is sealed and is waiting for the key holders: ${seen}. ${wrong}${this.request.instructions(this.end)}`,
+      `${this.heading} ${this.pod} is sealed and is waiting for the key holders: ${seen}. ${wrong}${joins}${this.request.instructions(this.end)}`,
       [this.request.command],
       { type: "key-shares", ...request, wasReset: isReset },
     );
