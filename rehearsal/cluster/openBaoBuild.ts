@@ -50,8 +50,9 @@ export function findOpenBao(flag: string, wanted: string, pulled: boolean): Open
   const found = seen.map(
     ({ path, build }) => `${path}, which is ${typeof build === "object" ? build.version : build}`,
   );
-  throw refusal(
-    `found on PATH ${found.join("; ") || 'no "bao"'}; expected a static "bao" ${fullVersion}. Get the release from ${RELEASES} and ` +
+  // With --like, the version is production's, so the message does not begin with a flag that the user never typed.
+  throw new Error(
+    `The rehearsal needs a static "bao" ${fullVersion}, but found on PATH ${found.join("; ") || 'no "bao"'}. Get the release from ${RELEASES} and ` +
       `give its path (${flag} FOLDER/bao), or let a cluster of your own pull its image (--context NAME)`,
   );
 }

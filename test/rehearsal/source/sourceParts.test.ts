@@ -41,7 +41,7 @@ describe("the selection of a rehearsal's OpenBao and chart", () => {
       const binary = bao("2.5.0-beta20251125");
       assert.throws(() => find("2.5.0"), {
         message: new RegExp(
-          `^--openbao 2\\.5\\.0: found on PATH ${binary}, which is 2\\.5\\.0-beta20251125; expected a static "bao" 2\\.5\\.0\\. Get .*--context NAME`,
+          `^The rehearsal needs a static "bao" 2\\.5\\.0, but found on PATH ${binary}, which is 2\\.5\\.0-beta20251125\\. Get .*--context NAME`,
         ),
       });
       rmSync(binary);
