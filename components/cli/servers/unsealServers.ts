@@ -49,7 +49,7 @@ export function withServers<T>(
 }
 
 /**
- * Returns when all servers are unsealed, and one is active. A server that fails does not keep the key from the
+ * Returns when all servers are unsealed, and know the active one. A server that fails does not keep the key from the
  * others, which may be enough for a quorum.
  * @throws Refused, or KubeError with reason Timeout, with the diagnosis of each server that is left
  */
@@ -102,7 +102,7 @@ interface SealedPod {
   readonly seal: SealStatus;
 }
 
-/** Waits for a server that may get the key. Returns undefined once all are unsealed, and one is active. */
+/** Waits for a server that may get the key. Returns undefined once all are unsealed, and know the active one. */
 function nextSealedServer(
   command: CommandContext,
   failed: ReadonlyMap<string, Finding>,
@@ -122,8 +122,12 @@ function nextSealedServer(
       const seal = sealStatusIn(facts, pod);
       if (action === "unseal" && seal !== undefined) return { value: { pod, seal } };
     }
-    if (pending.length === 0 && diagnosis.served === true) return { value: undefined };
     if (diagnosis.staysDown === true) throw refusalFor([diagnosis], "F43");
+    const leaders = Object.values(facts.servers).flatMap((one) =>
+      one.known ? [one.value.leaderAddress] : [],
+    );
+    const isServed = pending.length === 0 && diagnosis.served === true;
+    if (isServed && new Set(leaders).size === 1) return { value: undefined };
     findings =
       pending.length === 0 ||
       diagnosis.state === "cut-off" ||
@@ -131,12 +135,14 @@ function nextSealedServer(
       (diagnosis.needsNoRun === true && failed.size === 0)
         ? [diagnosis]
         : pending.map(({ finding }) => finding);
-    const awaited =
-      pending.length === 0 ? "an active node" : pending.find(({ action }) => action === "wait")?.pod;
+    const leader = isServed ? "every server to know the leader" : "an active node";
+    const awaited = pending.length === 0 ? leader : pending.find(({ action }) => action === "wait")?.pod;
     if (awaited === undefined) throw refusalFor(findings, "F43");
     if (awaited !== announced) log(`waiting for ${awaited}`);
     announced = awaited;
-    const seen = findings.map(({ cause }) => cause).join("; ");
+    const seen = isServed
+      ? "a standby does not know the leader"
+      : findings.map(({ cause }) => cause).join("; ");
     const obstacles = findings.filter(({ hangs, failsSetup }) => hangs === true || failsSetup === true);
     if (obstacles.length > 0 && !hasShownObstacle) {
       hasShownObstacle = true;

@@ -35,6 +35,8 @@ export interface FakeServer {
   seal: Record<string, unknown>;
   health: number;
   isLeader: boolean;
+  /** The address of the node that it takes for the leader. @default it is not reported */
+  leaderAddress?: string;
   /** As a standby, it answers reads itself. @default false */
   answersReads?: boolean;
   /** The last Raft index that it has applied. @default 1 */
@@ -130,6 +132,7 @@ export class FakeOpenBao implements OpenBao {
             is_self: server.isLeader,
             raft_applied_index: server.applied ?? 1,
             raft_committed_index: server.lastIndex,
+            leader_address: server.leaderAddress,
           },
         };
       case "/v1/sys/storage/raft/configuration":

@@ -13,7 +13,7 @@ import { closedNamespaces, type ClosedNamespace } from "../../../openbao/namespa
 import { readAuditLogs, type AuditLog } from "../../../openbao/neededFiles";
 import { mountsOfCopy } from "../../../openbao/passiveEngines";
 import { RAW_STORAGE } from "../../../openbao/storageEntries/openEntries";
-import { booleanAt, numberAt, textsAt } from "../../../cluster/fields";
+import { booleanAt, numberAt, textAt, textsAt } from "../../../cluster/fields";
 import { known, notKnown, observe, valueOr, type Observed } from "../observed";
 import type { Credential } from "../../../openbao/keys/concealed";
 
@@ -25,6 +25,8 @@ export interface NodeStatus {
   readonly isLeader: boolean;
   /** The last Raft index that the node has applied, and the last in its log. A sealed node reveals neither. */
   readonly raftIndex?: { readonly applied: number; readonly last: number };
+  /** The API address of the node that this one takes for the leader. A standby that knows none answers clients with 500. */
+  readonly leaderAddress?: string | undefined;
   /** Present for a standby that answers reads itself, instead of forwarding them to the leader. */
   readonly answersReads?: true;
   /**
@@ -99,6 +101,7 @@ export async function nodeStatus(bao: StatusClient): Promise<NodeStatus> {
     health: numberAt(health, "status") ?? 0,
     isLeader: leader.status === 200 && booleanAt(leader.body, "is_self") === true,
     ...(applied !== undefined && last !== undefined && { raftIndex: { applied, last } }),
+    leaderAddress: textAt(leader.body, "leader_address"),
     ...(mayAnswerReads && (await answersReads(bao)) && { answersReads: true }),
     ...(health.certificateNames !== undefined && {
       certificateNames: health.certificateNames.slice(0, MAX_NAMES),

@@ -36,6 +36,16 @@ describe("the command unseal", () => {
     await sendsKeysTo(cluster, [0, 1, 2]);
   });
 
+  it("ends only when the last server knows the leader, because it answers clients with 500 until then", async () => {
+    const cluster = restarted([2]);
+    const know = (n: number, address: string) => Object.assign(cluster.server(n), { leaderAddress: address });
+    [0, 1].forEach((n) => know(n, "http://leader"));
+    know(2, "");
+    cluster.onEvent = () => setTimeout(() => know(2, "http://leader"), 800);
+    await sendsKeysTo(cluster, [2]);
+    assert.equal(cluster.server(2).leaderAddress, "http://leader");
+  });
+
   it("unseals a single node", () => sendsKeysTo(restarted([0], 1), [0]));
 
   it("waits until the cutover's init container has copied the data, and then unseals the server", async () => {
