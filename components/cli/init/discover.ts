@@ -56,8 +56,8 @@ export interface Discovered extends FoundServer {
   readonly helmRelease?: string;
   /** The tool that deploys the chart. Undefined if it could not be detected. */
   readonly delivery?: Delivery;
-  /** A description of the Argo CD Application that renders the chart with Helm. */
-  readonly application?: string;
+  /** A description of that tool if it is neither Flux nor Helm, such as the name of an Argo CD Application. */
+  readonly tool?: string | undefined;
   /** True if plain Helm has installed a chart with subcharts. */
   readonly hasSubcharts?: boolean;
   /** The namespace in which plain Helm keeps the release, if that is not the server's. */
@@ -154,7 +154,7 @@ export async function discover(
     ...(namespaceUid && { namespaceUid }),
     ...(helmRelease && { helmRelease }),
     ...(delivery && { delivery }),
-    ...(deliveryFacts?.application && { application: deliveryFacts.application }),
+    tool: deliveryFacts?.application ?? deliveryFacts?.tool,
     ...(deliveryFacts?.subcharts && { hasSubcharts: true }),
     ...(deliveryFacts?.helmNamespace &&
       !deliveryFacts.tool && { helmNamespace: deliveryFacts.helmNamespace }),

@@ -376,12 +376,13 @@ function describeServer(found: Discovered, given: Answers): string[] {
   const obstacle = found.hasSubcharts
     ? "with subcharts"
     : found.helmNamespace && `in namespace ${clean(found.helmNamespace)}`;
-  const tool = obstacle ? `Helm ${obstacle} (delivery external)` : found.application;
+  const tool = obstacle ? `Helm ${obstacle}` : found.tool;
+  const mode = deliveryOf({ delivery }).userAppliesValues ? " (delivery external)" : "";
   const rows = {
     Installed:
       delivery === undefined
         ? "could not be detected; assuming a tool other than Flux or Helm"
-        : `by ${tool ?? deliveryOf({ delivery }).title}${helmRelease ? `, release ${helmRelease}` : ""}`,
+        : `by ${tool ?? deliveryOf({ delivery }).title}${mode}${helmRelease ? `, release ${helmRelease}` : ""}`,
     Server: server.filter(Boolean).join(", "),
     Unsealed: {
       itself: `by auto-unseal (${seal?.type ?? autoUnseal})`,

@@ -215,6 +215,16 @@ describe("the config that init writes", () => {
     });
 });
 
+describe("the tool that init names", () => {
+  it("is the Argo CD Application, also if that has no Helm source", async () => {
+    const { kube, access } = argocdSource();
+    kube.patch(APPLICATION, { status: { sourceType: "Kustomize" } });
+    const server = { namespace: "openbao", release: "openbao" };
+    const { delivery, tool } = await discover(kube, "eu", server, (_config, read) => read(access));
+    assert.deepEqual([delivery, tool], ["external", "Argo CD's Application argocd/openbao"]);
+  });
+});
+
 describe("the config that init writes for a user who names a clone", () => {
   it("has the key git in place of valuesFile", async () => {
     const git = { checkout: "/my: clone", values: "bao/values.yaml" };
