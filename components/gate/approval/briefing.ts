@@ -9,7 +9,8 @@ import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { recordedNodeCount, repeatsForMoreNodes } from "../../run/growth";
 import { otherFileLines } from "../../run/otherFiles";
-import { hasStopped } from "../derived/progress";
+import { hasLanded, hasStopped } from "../derived/progress";
+import { awaitedMerge } from "../status/advice";
 import { nodesToRestart } from "../derived/seal";
 import { prose } from "../../text/prose";
 import { describeUnproven } from "../checks/server/successorChecks";
@@ -130,14 +131,22 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
     cutover: keepsStore ? "pauses the tool that applies the Helm chart" : `stops ${release}-0, and ${data}`,
     replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
     verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and ${restarts}${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
-    land: `${keeps}, and resumes what is paused`,
+    land: awaitedMerge(journal)
+      ? "resumes what is paused, if it finds the new Helm values in Git"
+      : `${keeps}, and resumes what is paused`,
     harden: "changes the seal or the root token, as set in the config key harden",
   };
   return deeds[stage];
 }
 
-function describeRollback({ method }: ClusterState, { stage }: MigrationConfig): string {
-  if (reaches(stage, "land")) return "NOT POSSIBLE from stage land on: new writes exist only on Raft";
+function describeRollback(state: ClusterState, config: MigrationConfig): string {
+  const [{ method }, { stage }] = [state, config];
+  const { userAppliesValues, upgradedRelease } = deliveryInfo(config);
+  const readsGit = !userAppliesValues && (upgradedRelease === undefined || config.git !== undefined);
+  if (reaches(stage, "land"))
+    return readsGit && !hasLanded(state)
+      ? "still possible if stage land ends by waiting for your merge. NOT POSSIBLE once it resumes what is paused"
+      : "NOT POSSIBLE from stage land on: new writes exist only on Raft";
   if (!reaches(stage, "cutover")) return "not needed: the server keeps running unchanged";
   return method.fromFileStorage
     ? "possible until stage land, and keeps every write"

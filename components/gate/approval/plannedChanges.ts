@@ -7,7 +7,7 @@ import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
-import { containsCredential } from "../../openbao/config/targetValues";
+import { containsCredential, haRaftConfig } from "../../openbao/config/targetValues";
 import { effectiveValues, wantsRaft } from "../../release/release";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { readRelease } from "../../release/releaseReader";
@@ -39,6 +39,8 @@ export async function readChanges(
   if (!due.includes("cutover") && !due.includes("replicas") && services.length === 0) return [];
   const release = await readRelease(kube, config);
   const isFlipped = wantsRaft(release) || !due.includes("cutover");
+  // Unless the delivery reads the user's values, those of the release are only reconstructed from the live objects.
+  const { readsValues, userAppliesValues } = deliveryInfo(config);
   const values = OWNED_VALUES.filter((path) => path.join(".") !== VALUES.raftConfig).flatMap((path) => {
     const isCount = path.join(".") === VALUES.replicas;
     const first = isFlipped ? undefined : (at(raftLayer(""), ...path) ?? 1);
@@ -48,10 +50,13 @@ export async function readChanges(
     ];
     if (to === undefined || to === from) return [];
     // A user who applied the final count in stage cutover would start empty nodes.
-    const isStaged = deliveryInfo(config).userAppliesValues && first !== undefined && first !== to;
+    const isStaged = userAppliesValues && first !== undefined && first !== to;
     const before = isStaged ? `${JSON.stringify(first)} in stage cutover, then ` : "";
-    return `  ${path.join(".")}: ${clean(JSON.stringify(from) ?? "not set")} -> ${before}${JSON.stringify(to)}`;
+    const old = readsValues ? `${clean(JSON.stringify(from) ?? "not set")} -> ` : "";
+    return `  ${path.join(".")}: ${old}${before}${JSON.stringify(to)}`;
   });
+  if (!isFlipped && (!readsValues || haRaftConfig(effectiveValues(release)) !== undefined))
+    values.push(`  ${VALUES.raftConfig}: see below. It replaces any Raft config in your values`);
   values.push(...services);
   const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
   if (isFlipped) return lines;

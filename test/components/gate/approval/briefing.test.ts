@@ -175,9 +175,42 @@ describe("the briefing that the command stage shows before it asks for approval"
     const text = await briefed(beforeCutover(), { stage: "land" });
     assert.match(
       text,
-      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback NOT POSSIBLE .* Stop the server of$/,
+      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback .* NOT POSSIBLE once it resumes .* Stop the server of$/,
     );
   });
+
+  for (const [delivery, row] of [
+    ["flux", /Rollback still possible if stage land ends by waiting for your merge\. NOT POSSIBLE once/],
+    ["argocd", /Rollback still possible if stage land ends by waiting for your merge\. NOT POSSIBLE once/],
+    ["helm", /Rollback NOT POSSIBLE from stage land on/],
+    ["external", /Rollback NOT POSSIBLE from stage land on/],
+  ] as const)
+    it(`says whether stage land may wait for a merge before it rules out a rollback, with delivery ${delivery}`, async () => {
+      assert.match(await briefed(beforeCutover(), { stage: "land", delivery }), row);
+    });
+
+  it("does not announce the Helm values again in the run of stage land that follows the merge", async () => {
+    const waiting = ["resume", "refused", { merge: { stage: "land" } }] as const;
+    assert.match(
+      await briefed(withJournal(raftFixture(), [...UNTIL_UNSEAL, waiting]), { stage: "land" }),
+      /Stage land resumes what is paused, if it finds the new Helm values in Git\./,
+    );
+  });
+
+  for (const delivery of ["argocd", "external"])
+    it(`shows no old Helm value with delivery ${delivery}, and says that a Raft config is replaced`, async () => {
+      const [fixture, config] = [externalSource(), configOf({ stage: "cutover", delivery })];
+      const lines = await readChanges(fixture.kube, await fixture.readState(config), config);
+      assert.deepEqual(lines.slice(0, 7), [
+        "Changes to the Helm values:",
+        "  server.standalone.enabled: false",
+        "  server.ha.enabled: true",
+        "  server.ha.replicas: 1",
+        "  server.ha.raft.enabled: true",
+        "  server.ha.raft.setNodeId: true",
+        "  server.ha.raft.config: see below. It replaces any Raft config in your values",
+      ]);
+    });
 
   it("announces no outage and no unseal round for the rest of a cutover in which the key holders have already unsealed Raft", async () => {
     const fixture = withJournal(
@@ -302,9 +335,6 @@ describe("the briefing that the command stage shows before it asks for approval,
   it("shows that the replica count is 1 in stage cutover, and 3 afterwards", async () => {
     const [fixture, config] = [source(), configOf(LAND)];
     const lines = await readChanges(fixture.kube, await fixture.readState(config), config);
-    assert.ok(
-      lines.includes("  server.ha.replicas: not set -> 1 in stage cutover, then 3"),
-      lines.join("\n"),
-    );
+    assert.ok(lines.includes("  server.ha.replicas: 1 in stage cutover, then 3"), lines.join("\n"));
   });
 });
