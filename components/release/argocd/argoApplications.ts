@@ -34,23 +34,23 @@ export async function applicationsOf(kube: KubeReader, name: Server): Promise<Ku
   return (await allApplications(kube)).filter((one) => applies(one, name));
 }
 
-async function allApplications(kube: KubeReader): Promise<KubeObject[]> {
+export async function allApplications(kube: KubeReader): Promise<KubeObject[]> {
   return itemsOf(APPLICATIONS, await kube.find(APPLICATIONS));
 }
 
 export type Server = Pick<ReleaseName, "namespace" | "release">;
 
 export function applies(application: unknown, { namespace, release }: Server): boolean {
-  return managesObject(application, "StatefulSet", { namespace, name: release });
+  return managedObject(application, "StatefulSet", { namespace, name: release }) !== undefined;
 }
 
-/** Returns true if the Application lists the object among its managed resources. */
-function managesObject(
+/** Returns the Application's entry for the object, if it lists that among its managed resources. */
+function managedObject(
   application: unknown,
   kind: string,
   { namespace, name }: KubeObject["metadata"] = {},
-): boolean {
-  return listAt(application, "status", "resources").some(
+): unknown {
+  return listAt(application, "status", "resources").find(
     (object) =>
       textAt(object, "kind") === kind &&
       textAt(object, "name") === name &&
@@ -93,12 +93,28 @@ export function hasAutoSync(application: unknown): boolean {
 export async function syncOwner(kube: KubeReader, application: KubeObject): Promise<SyncOwner | undefined> {
   const setName = applicationSetOf(application);
   if (setName !== undefined) return ownerSet(kube, setName, application);
-  // Find the parent through its resource list. A tracking label or annotation is not reliable, because Argo
-  // CD's config decides which of the two is written.
-  const parent = (await allApplications(kube)).find((one) =>
-    managesObject(one, "Application", application.metadata),
-  );
+  const parent = (await allApplications(kube)).find((one) => childEntry(one, application));
   return parent === undefined ? undefined : ownerApplication(parent, application);
+}
+
+/** Returns the owner that would switch the Application's automatic sync on again after this program's pause. */
+export async function syncRestorer(
+  kube: KubeReader,
+  application: KubeObject,
+): Promise<SyncOwner | undefined> {
+  const owner = hasAutoSync(application) ? await syncOwner(kube, application) : undefined;
+  return owner?.ignoresSyncPolicy === false && !owner.keepsDisabledSync ? owner : undefined;
+}
+
+/**
+ * Returns the entry for the child, or for its ApplicationSet, among the managed resources of a parent. A tracking
+ * label or annotation would not show the parent reliably, because Argo CD's config decides which of the two is written.
+ */
+export function childEntry(parent: KubeObject, child: KubeObject): unknown {
+  const name = applicationSetOf(child);
+  return name === undefined
+    ? managedObject(parent, "Application", child.metadata)
+    : managedObject(parent, "ApplicationSet", { ...child.metadata, name });
 }
 
 /** Returns the name of the ApplicationSet that has created this Application, if there is one. */

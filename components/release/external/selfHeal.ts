@@ -1,5 +1,6 @@
 // Switches Argo CD's self-heal off while this program changes the server's Service. With server-side apply,
-// self-heal would restore the Service's selector within seconds. Automatic sync itself stays on.
+// self-heal would restore the Service's selector within seconds. Automatic sync itself stays on, unless a parent
+// Application would switch self-heal on again.
 import { booleanAt, labelsAt } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { StepContext } from "../../run/step";
@@ -8,6 +9,7 @@ import {
   applicationsOf,
   describeApplication,
   hasAutoSync,
+  syncOwner,
 } from "../argocd/argoApplications";
 import { ifForbidden } from "../ifForbidden";
 
@@ -16,16 +18,20 @@ import { ifForbidden } from "../ifForbidden";
  * switched off. It is not on the pause Secret, because servers are also restarted after stage land.
  */
 export const SELF_HEAL_ANNOTATION = "openbao-raft-migration/self-heal-off";
+/** Follows a path in that annotation if the whole automatic sync was switched off. */
+const WHOLE_SYNC = "#enabled";
 
 /** @param service the API path of the Service */
 export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<void> {
   const healing = (await applicationsOf(ctx.kube, ctx.input).catch(ifForbidden([]))).filter(heals);
-  if (healing.length === 0) return;
-  const paths = new Set([...recordOn(await ctx.kube.get(service)), ...healing.map(applicationPath)]);
-  await writeRecord(ctx, service, [...paths].join(" "));
   for (const one of healing) {
-    ctx.log(`switching the self-heal of ${describeApplication(one)} off until the end of this step`);
-    await setSelfHeal(ctx, one, false);
+    const owner = await syncOwner(ctx.kube, one).catch(ifForbidden(undefined));
+    const isWhole = owner?.ignoresSyncPolicy === false && owner.keepsDisabledSync;
+    const [path, others] = [applicationPath(one), recordOn(await ctx.kube.get(service))];
+    await writeRecord(ctx, service, [...new Set([...others, isWhole ? path + WHOLE_SYNC : path])].join(" "));
+    const what = isWhole ? "automatic sync" : "self-heal";
+    ctx.log(`switching the ${what} of ${describeApplication(one)} off until the end of this step`);
+    await setAutomated(ctx, path, isWhole ? { enabled: false } : { selfHeal: false });
   }
 }
 
@@ -33,16 +39,19 @@ export async function pauseSelfHeal(ctx: StepContext, service: string): Promise<
 export async function resumeSelfHeal(ctx: StepContext, service: string, object: KubeObject): Promise<void> {
   const paths = recordOn(object);
   if (paths.length === 0) return;
-  for (const path of paths) {
+  for (const entry of paths) {
+    const path = entry.replace(WHOLE_SYNC, "");
     const application = await ctx.kube.find<KubeObject>(path);
-    // The patch would also enable an automatic sync that somebody has switched off since.
-    if (application !== undefined && hasAutoSync(application) && !heals(application))
-      await setSelfHeal(ctx, application, true);
+    // Each patch would also enable an automatic sync that somebody has removed since.
+    if (entry !== path && booleanAt(application, "spec", "syncPolicy", "automated", "enabled") === false)
+      await setAutomated(ctx, path, { enabled: null });
+    else if (hasAutoSync(application) && !heals(application))
+      await setAutomated(ctx, path, { selfHeal: true });
   }
   await writeRecord(ctx, service, null);
 }
 
-function heals(application: KubeObject): boolean {
+function heals(application: unknown): boolean {
   return (
     hasAutoSync(application) && booleanAt(application, "spec", "syncPolicy", "automated", "selfHeal") === true
   );
@@ -56,6 +65,6 @@ async function writeRecord({ kube }: StepContext, service: string, paths: string
   await kube.mergePatch(service, { metadata: { annotations: { [SELF_HEAL_ANNOTATION]: paths } } });
 }
 
-async function setSelfHeal({ kube }: StepContext, application: KubeObject, selfHeal: boolean): Promise<void> {
-  await kube.mergePatch(applicationPath(application), { spec: { syncPolicy: { automated: { selfHeal } } } });
+async function setAutomated({ kube }: StepContext, path: string, automated: object): Promise<void> {
+  await kube.mergePatch(path, { spec: { syncPolicy: { automated } } });
 }

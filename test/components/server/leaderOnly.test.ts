@@ -125,6 +125,19 @@ describe("narrowing the Service to the leader, under a tool that reverts changes
     assert.doesNotMatch(JSON.stringify(fixture.kube.peek(SERVICE)), /openbao-raft-migration/);
   });
 
+  it("switches the whole automatic sync off below a parent that would restore self-heal, also after a killed run", async () => {
+    const below = underArgoCd();
+    below.kube.put(`${APPLICATION}-parent`, {
+      metadata: { name: "openbao-parent", namespace: "argocd" },
+      spec: { syncPolicy: { automated: AUTOMATED } },
+      status: { resources: [{ kind: "Application", name: "openbao", namespace: "argocd" }] },
+    });
+    const { fixture, ctx } = await killed(below);
+    assert.deepEqual(automatedOf(fixture), { ...AUTOMATED, enabled: false });
+    await endLeaderOnly(ctx);
+    assert.deepEqual(automatedOf(fixture), AUTOMATED);
+  });
+
   it("switches self-heal on again if a killed run left it off", async () => {
     const { fixture, ctx, during } = await killed(underArgoCd());
     await withLeaderOnly(ctx, during);

@@ -1,12 +1,11 @@
 import { at } from "../../../cluster/fields";
 import type { KubeReader } from "../../../cluster/kubeClient";
-import type { Remedy } from "../../../config/remedy";
 import {
   applicationError,
   blockingWindows,
   overridingParameters,
 } from "../../../release/argocd/applicationProblems";
-import { describeApplication, hasAutoSync, syncOwner } from "../../../release/argocd/argoApplications";
+import { describeApplication, syncRestorer, type SyncOwner } from "../../../release/argocd/argoApplications";
 import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause";
 import { readPin } from "../../../release/argocd/pinnedRelease";
 import { findServerApplication } from "../../../release/argocd/serverApplication";
@@ -37,7 +36,7 @@ export interface RunningApplication {
   /** The name for messages. */
   readonly name: string;
   /** The ApplicationSet or parent Application that would switch the automatic sync on again. */
-  readonly putBackBy?: { readonly name: string; readonly remedy: Remedy };
+  readonly putBackBy?: SyncOwner | undefined;
   /** Why Argo CD cannot compare the Application with Git. */
   readonly error: string | undefined;
   /** The server's objects that are not Synced. */
@@ -69,12 +68,11 @@ export async function readApplication(
   const found = await findServerApplication(kube, name);
   if ("unsupported" in found) return undefined;
   const { application } = found;
-  const owner = hasAutoSync(application) ? await syncOwner(kube, application) : undefined;
   return {
     isPaused: false,
     serviceValues: applicationServiceValues(pinSources(found)),
     name: describeApplication(application),
-    ...(owner?.ignoresSyncPolicy === false && !owner.keepsDisabledSync && { putBackBy: owner }),
+    putBackBy: await syncRestorer(kube, application),
     error: applicationError(application),
     unsynced: pendingObjects(application, name),
     parameters: overridingParameters(found),

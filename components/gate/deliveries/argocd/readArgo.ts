@@ -8,10 +8,10 @@ import {
   APPLICATIONS,
   applicationSetOf,
   applies,
-  syncOwner,
+  syncRestorer,
+  type SyncOwner,
   hasAutoSync,
 } from "../../../release/argocd/argoApplications";
-import type { Remedy } from "../../../config/remedy";
 
 /** An Argo CD Application that has objects in OpenBao's namespace. */
 export interface ArgoView {
@@ -33,7 +33,7 @@ export interface ArgoView {
    * For an Application that deploys the server: the owner that would restore its sync policy during the
    * cutover, and how to prevent that.
    */
-  readonly putBackBy?: { readonly name: string; readonly remedy: Remedy };
+  readonly putBackBy?: SyncOwner | undefined;
 }
 
 /**
@@ -50,10 +50,7 @@ export async function readArgo(
     all.map(async (one) => {
       const isOurs = deliveryOf({ delivery }).userAppliesValues && applies(one, { namespace, release });
       if (!isOurs) return { ...argoView(one), appliesServer: false };
-      const owner = await syncOwner(kube, one);
-      const putBackBy = owner !== undefined &&
-        !owner.ignoresSyncPolicy && { name: owner.name, remedy: owner.remedy };
-      return { ...argoView(one), appliesServer: true, ...(putBackBy && { putBackBy }) };
+      return { ...argoView(one), appliesServer: true, putBackBy: await syncRestorer(kube, one) };
     }),
   );
 }

@@ -51,9 +51,13 @@ describe("the check argo-applications (I1, I38, F53)", () => {
 
 describe("the check argo-sync, if a parent Application manages the server's Application (F53),", () => {
   /** Returns the finding for a parent with this spec. The objects are as Argo CD 3.5 writes them. */
-  async function found(spec: object, metadata: object = {}): Promise<string> {
+  async function found(
+    spec: object,
+    metadata: object = {},
+    child: object = { enabled: true },
+  ): Promise<string> {
     const fixture = externalSource();
-    fixture.kube.put(APPLICATION, application({ automated: {} }, metadata));
+    fixture.kube.put(APPLICATION, application({ automated: child }, metadata));
     fixture.kube.put(`${ARGO}/root`, {
       metadata: { name: "root", namespace: "argocd" },
       spec: { destination: { namespace: "argocd" }, ...spec },
@@ -73,6 +77,14 @@ describe("the check argo-sync, if a parent Application manages the server's Appl
     assert.match(
       await found({ syncPolicy: { automated } }),
       /Application argocd\/root would turn the automated sync of/,
+    );
+  });
+
+  it("accepts a parent that leaves `enabled: false` in place, unless it replaces the child", async () => {
+    assert.equal(await found({ syncPolicy: { automated } }, {}, automated), "argocd/openbao");
+    assert.match(
+      await found({ syncPolicy: { automated, syncOptions: ["Replace=true"] } }, {}, automated),
+      /would turn the automated sync/,
     );
   });
 
