@@ -14,7 +14,7 @@ import {
 } from "./argoApplications";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { PERMANENT_DIFF_ADVICE } from "./comparison";
-import { waitForRunningSync } from "./applicationRequests";
+import { refreshApplication, waitForRunningSync } from "./applicationRequests";
 import { NOTE } from "../../run/stepEvents";
 import { configMapName } from "../../chart/objects";
 
@@ -117,24 +117,15 @@ export async function untilSynced(ctx: StepContext): Promise<void> {
     `PodDisruptionBudget ${release}`,
   ];
   for (const application of await applicationsOf(ctx.kube, ctx.input)) {
-    const path = applicationPath(application);
-    await ctx.kube.mergePatch(path, {
-      metadata: { annotations: { "argocd.argoproj.io/refresh": "normal" } },
-    });
+    await refreshApplication(ctx, application);
     const what = `${describeApplication(application)} to report the server's objects as synced`;
     await until(what, podTimeoutSeconds, async () => {
-      const seen = await ctx.kube.get<KubeObject>(path);
-      const isRefreshPending = seen.metadata?.annotations?.["argocd.argoproj.io/refresh"] !== undefined;
+      const seen = await ctx.kube.get<KubeObject>(applicationPath(application));
       const others = listAt(seen, "status", "resources")
         .filter((one) => textAt(one, "status") === "OutOfSync")
         .map((one) => `${textAt(one, "kind")} ${textAt(one, "name")}`)
         .filter((name) => names.includes(name));
-      if (!isRefreshPending && others.length === 0) return { value: true };
-      return {
-        seen: isRefreshPending
-          ? "Argo CD has not refreshed the Application yet"
-          : `${others.join(", ")} OutOfSync`,
-      };
+      return others.length === 0 ? { value: true } : { seen: `${others.join(", ")} OutOfSync` };
     }).catch(
       adviseOnTimeout(
         "Open the diff of that Application in Argo CD to see what differs. Git has to contain the values that stage cutover showed. " +
