@@ -70,6 +70,12 @@ export async function remoteWithUnmergedBranch(
   );
 }
 
+/** Returns true if the remote's default branch has each commit of the local branch, or one with the same changes. */
+export async function isBranchMerged(checkout: string, branch: string): Promise<boolean> {
+  const { commit } = await findMergedCommit(resolve(checkout), branch);
+  return !/^\+/m.test(await git(resolve(checkout), "cherry", commit, `refs/heads/${branch}`));
+}
+
 async function renderCommitValues(
   checkout: string,
   files: CommittedFiles,

@@ -1,6 +1,6 @@
 // The normal end of a run that needs the user to get Helm values into Git. The step and `status` give the same advice.
 import type { MergeRequest } from "../cluster/stepFacts";
-import { git as gitCommand, own, type Command } from "../config/commands";
+import { docsPath, git as gitCommand, own, type Command } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
 import { Refused } from "./step";
 
@@ -42,7 +42,7 @@ export function branchOf({ branch }: { readonly branch: string }, stage: MergeRe
 
 /** Returns how to push the branch, if that is left to the user, and how to continue from there. */
 export function mergeInstructions(
-  { stage, remote = "" }: MergeRequest,
+  { stage, remote = "", isMerged }: MergeRequest,
   { git, valuesFile }: ValuesPlace,
 ): { readonly push?: Instruction; readonly repeat: Instruction } {
   const repeatAfter = (action: string): Instruction => ({
@@ -56,7 +56,8 @@ export function mergeInstructions(
   const branch = branchOf(git, stage);
   const apply =
     git.application === undefined ? "" : `, and apply ${git.application} unless Argo CD does that`;
-  const repeat = repeatAfter(`Merge branch ${branch}${apply}`);
+  const help = `Branch ${branch} is merged already. Follow ${docsPath("delivery.md#if-the-stage-still-waits")}`;
+  const repeat = repeatAfter(`${isMerged ? help : `Merge branch ${branch}`}${apply}`);
   if (git.push || !REMOTE_NAME.test(remote)) return { repeat };
   const commands = [gitCommand("-C", git.checkout, "push", remote, branch)];
   return { push: { text: "Push the branch with the new Helm values:", commands }, repeat };

@@ -3,6 +3,7 @@
 import { Refused, type StepContext } from "../../run/step";
 import type { OverrideLanding } from "../landing";
 import { applicationError } from "./applicationProblems";
+import { refreshParents } from "./applicationRequests";
 import { blockSyncs } from "./blockSyncs";
 import { compareWithGit } from "./comparison";
 import { describeApplication } from "./argoApplications";
@@ -35,7 +36,7 @@ export const argocdLanding: OverrideLanding = {
     const wasAsked = (await ctx.journal.entries()).some(isEntryOf("resume", "refused"));
     const detail = `. ${difference.text}. If you have merged the values already, see ${docsPath("delivery.md#if-the-stage-still-waits")}`;
     throw new NotMerged(
-      `Argo CD stays paused until Git has the new Helm values. Do not press Sync${wasAsked ? detail : ""}`,
+      `Argo CD stays paused until it finds the new Helm values in Git. Do not press Sync${wasAsked ? detail : ""}`,
     );
   },
 
@@ -74,12 +75,14 @@ async function runningValues({ kube, input }: StepContext): Promise<DesiredValue
   return (await liveRelease(kube, input)) ?? noServer(input);
 }
 
-/** Describes how the server's objects differ from the newest revision of the Application's own spec. */
+/** Describes how the server's objects differ from the newest revision of the Application and its sources. */
 async function differenceFromGit(
   ctx: StepContext,
 ): Promise<{ readonly text: string; readonly isCompared: boolean } | undefined> {
   await blockSyncs(ctx);
-  const application = await compareWithGit(ctx, await readApplication(ctx.kube, ctx.input));
+  const paused = await readApplication(ctx.kube, ctx.input);
+  await refreshParents(ctx, paused);
+  const application = await compareWithGit(ctx, paused);
   const name = describeApplication(application);
   const error = applicationError(application);
   if (error !== undefined)

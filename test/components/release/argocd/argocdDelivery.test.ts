@@ -33,6 +33,7 @@ import { fakeServer } from "../../../support/fakes/fakeOpenBao";
 import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixture";
 import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
+import { printed } from "../../../support/printed";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
 import { recordingPermissions } from "../../../support/usedPermissions";
 
@@ -247,6 +248,7 @@ describe("delivery argocd: stage land", () => {
     await fixture.runAs(landGit);
     assert.equal(gitIn(checkout)("rev-list", "--count", "main..openbao-raft"), "1");
     gitIn(checkout)("remote", "add", "forge", checkout);
+    gitIn(checkout)("switch", "main");
     await awaitsMerge(
       fixture.run(resume),
       /Do not press Sync\.\n/,
@@ -254,6 +256,10 @@ describe("delivery argocd: stage land", () => {
     );
     await fixture.context.journal.append({ step: "resume", beat: "refused", observed: {} });
     await awaitsMerge(fixture.run(resume), /does not report .* as Synced.*#if-the-stage-still-waits/);
+    gitIn(checkout)("merge", "--squash", "openbao-raft");
+    gitIn(checkout)("commit", "-qm", "squashed");
+    const merged = await awaitsMerge(fixture.run(resume), /Branch openbao-raft is merged already/);
+    assert.doesNotMatch(printed(merged), /Merge branch|Push the branch/);
     assert.equal(isAutomated(fixture), false);
     const committed = parse(readFileSync(join(checkout, "values.yaml"), "utf8")) as Record<string, object>;
     fixture.argo.commit({ ...committed["openbao"] });
@@ -307,6 +313,69 @@ describe("delivery argocd: stage land", () => {
     );
     await fixture.run(resume);
     assert.deepEqual([specOf(fixture), fixture.kube.peek(PAUSE_SECRET)], [SPEC, undefined]);
+  });
+});
+
+describe("delivery argocd: stage land below parent Applications", () => {
+  const pathOf = (name: string) => APPLICATION.replace(/openbao$/, name);
+  const REFRESH = "argocd.argoproj.io/refresh";
+
+  /** Adds a parent that starts a sync when it is refreshed, and ends it at the second read. @param apply that sync */
+  function addParent({ kube }: ArgocdFixture, name: string, children: string[], apply?: () => void): void {
+    const path = pathOf(name);
+    const resources = (status: string) =>
+      children
+        .map((child) => child.split(" "))
+        .map(([kind, name]) => ({ kind, name, namespace: "argocd", status }));
+    kube.put(path, { metadata: { name, namespace: "argocd" }, status: { resources: resources("Synced") } });
+    let reads = 0;
+    kube.onWrite((write) => {
+      if (write.path !== path || !at(kube.peek(path), "metadata", "annotations", REFRESH)) return;
+      const metadata = { annotations: { [REFRESH]: null } };
+      kube.patch(path, { metadata, operation: { sync: {} }, status: { resources: resources("OutOfSync") } });
+    });
+    kube.answer("get", new RegExp(`${path}$`), () => {
+      if (++reads !== 3 || apply === undefined) return undefined;
+      apply();
+      return void kube.patch(path, { operation: null, status: { resources: resources("Synced") } });
+    });
+  }
+  const waiting = async () => (await new ArgocdFixture("resume").withAllNodes()).done("land-git");
+
+  it("finds a merge that only the parents have to apply, from the top down, even if the top one manages itself", async () => {
+    const fixture = await waiting();
+    const synced: string[] = [];
+    addParent(fixture, "root", ["Application root", "Application apps"], () => synced.push("root"));
+    addParent(fixture, "apps", ["Application openbao"], () => synced.push("apps") && fixture.merged());
+    await fixture.run(resume);
+    assert.deepEqual(synced, ["root", "apps"]);
+    assertResumed(fixture);
+  });
+
+  it("refreshes the parent of an ApplicationSet", async () => {
+    const fixture = await waiting();
+    fixture.kube.patch(APPLICATION, {
+      metadata: { ownerReferences: [{ kind: "ApplicationSet", name: "set" }] },
+    });
+    addParent(fixture, "root", ["ApplicationSet set"], () => fixture.merged());
+    await fixture.run(resume);
+    assertResumed(fixture);
+  });
+
+  it("passes if the user may not patch the parent", async () => {
+    const fixture = (await waiting()).merged();
+    addParent(fixture, "root", ["Application openbao"]);
+    fixture.kube.fail("mergePatch", pathOf("root"), 403);
+    await fixture.run(resume);
+    assertResumed(fixture);
+  });
+
+  it("passes if the parent's sync does not end", async () => {
+    const fixture = (await waiting()).merged();
+    addParent(fixture, "root", ["Application openbao"]);
+    await fixture.run(resume);
+    assert.match(fixture.said.join(), /waited .* for Argo CD's Application argocd\/root to sync/);
+    assertResumed(fixture);
   });
 });
 
