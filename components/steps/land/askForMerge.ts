@@ -1,9 +1,9 @@
-import { findRemote, isBranchMerged } from "../../checkout/committedValues";
+import { branchState, findRemote } from "../../checkout/committedValues";
 import type { MergeRequest } from "../../cluster/stepFacts";
 import { AwaitedMerge, branchOf, type ValuesPlace } from "../../run/awaitedMerge";
 
 /**
- * Ends the step with the request to push and merge the Helm values of a stage, unless they are merged already.
+ * Ends the step with the request to push and merge the Helm values of a stage, as far as that is still to do.
  * @throws AwaitedMerge always
  */
 export async function askForMerge(
@@ -13,8 +13,8 @@ export async function askForMerge(
 ): Promise<never> {
   const { git } = place;
   // If the remote cannot be read, the user gets the whole request.
-  if (git && (await isBranchMerged(git.checkout, branchOf(git, stage)).catch(() => false)))
-    throw new AwaitedMerge(why, { stage, isMerged: true }, place);
-  const remote = git && (await findRemote(git.checkout));
+  const state = git && (await branchState(git.checkout, branchOf(git, stage)).catch(() => "local"));
+  if (state === "merged") throw new AwaitedMerge(why, { stage, isMerged: true }, place);
+  const remote = git && state === "local" ? await findRemote(git.checkout) : undefined;
   throw new AwaitedMerge(why, { stage, ...(remote !== undefined && { remote }) }, place);
 }

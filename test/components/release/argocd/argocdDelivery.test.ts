@@ -247,8 +247,9 @@ describe("delivery argocd: stage land", () => {
     Object.assign(fixture.context.input, { git });
     await fixture.runAs(landGit);
     assert.equal(gitIn(checkout)("rev-list", "--count", "main..openbao-raft"), "1");
-    gitIn(checkout)("remote", "add", "forge", checkout);
-    gitIn(checkout)("switch", "main");
+    const forge = repository();
+    after(() => rmSync(forge, { recursive: true }));
+    gitIn(checkout)("remote", "add", "forge", forge);
     await awaitsMerge(
       fixture.run(resume),
       /Do not press Sync\.\n/,
@@ -256,8 +257,9 @@ describe("delivery argocd: stage land", () => {
     );
     await fixture.context.journal.append({ step: "resume", beat: "refused", observed: {} });
     await awaitsMerge(fixture.run(resume), /does not report .* as Synced.*#if-the-stage-still-waits/);
-    gitIn(checkout)("merge", "--squash", "openbao-raft");
-    gitIn(checkout)("commit", "-qm", "squashed");
+    gitIn(checkout)("push", "forge", "openbao-raft");
+    gitIn(forge)("merge", "--squash", "openbao-raft");
+    gitIn(forge)("commit", "-qm", "squashed");
     const merged = await awaitsMerge(fixture.run(resume), /Branch openbao-raft is merged already/);
     assert.doesNotMatch(printed(merged), /Merge branch|Push the branch/);
     assert.equal(isAutomated(fixture), false);
