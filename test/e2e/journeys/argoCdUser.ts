@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
+import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
 import { textAt } from "../../../components/cluster/fields";
 import { isEntryOf, readJournal } from "../../../components/cluster/journal";
 import { COMPARE_OPTIONS } from "../../../components/release/argocd/comparison";
@@ -118,7 +119,7 @@ export function syncedByHand(): void {
       const shown = await user.cli("status", "prod");
       return /NOT available/i.test(shown.output) ? { value: shown } : { seen: flat(shown) };
     });
-    for (const shown of [status, await user.stage("land", 10)])
+    for (const shown of [status, await user.stage("land", STAGE_EXIT.refused)])
       assert.match(flat(shown), /the user "colleague" synced .* left 1 of 3 Raft voters/);
     const commands = status.output.match(/(?<=^ +)(?:npx|kubectl|pulumi) .*/gm);
     assert.deepEqual(commands, ["npx openbao-raft-migration repair prod"], status.output);
@@ -187,7 +188,10 @@ export function mergedByHand(): void {
 
   it("keeps OpenBao available after an early merge, and advises only the revert", async () => {
     await merge(PREPARED, "openbao-active");
-    for (const shown of [flat(await user.cli("status", "prod")), flat(await user.stage("cutover", 10))]) {
+    for (const shown of [
+      flat(await user.cli("status", "prod")),
+      flat(await user.stage("cutover", STAGE_EXIT.refused)),
+    ]) {
       assert.match(shown, /applied too early.*[Rr]evert/);
       assert.doesNotMatch(shown, /delete pod|HelmRelease/);
     }
