@@ -253,6 +253,13 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     ],
   },
   {
+    name: "upgrade-1.4.0",
+    from: "--all",
+    setUp: "release 6a219312 has passed stage cutover",
+    until: "land",
+    tests: (until) => upgrade("6a219312", "cutover", until),
+  },
+  {
     name: "upgrade-1.3.0",
     from: "--all",
     setUp: "release 3e02aff0 has passed stage cutover",
