@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { tempFolder } from "../support/tempFolder";
+import { lastRelease, releaseDigest } from "../upgrades/releaseDigest";
 
 const read = (file: string): string => readFileSync(join(PROJECT_ROOT, file), "utf8");
 const { version } = JSON.parse(read("package.json")) as { version: string };
@@ -19,5 +20,16 @@ describe("the version in package.json", () => {
     const releases = read("CHANGELOG.md").match(/(?<=^## )\d\S*/gm) ?? [];
     assert.equal(releases[0], version);
     assert.deepEqual(releases, [...new Set(releases)]);
+  });
+
+  it("names the program that was released under it, unless the changelog begins with unreleased changes", () => {
+    const released = lastRelease();
+    assert.equal(released.version, version, "Record the release, as docs/contributing.md describes.");
+    if (releaseDigest(PROJECT_ROOT) !== released.digest)
+      assert.equal(
+        /^## .*/m.exec(read("CHANGELOG.md"))?.[0],
+        "## Unreleased",
+        `The program differs from release ${version}. Describe the change in CHANGELOG.md, under "## Unreleased".`,
+      );
   });
 });

@@ -1,0 +1,34 @@
+// The version and the digest of the last release, as lastRelease.json has them. Running this file records today's program there.
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { programVersion } from "../../components/config/programVersion";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
+import { digestOfProgram } from "../../components/run/evidence/programDigest";
+
+interface Release {
+  readonly version: string;
+  readonly digest: string;
+}
+
+const FILE = join(__dirname, "lastRelease.json");
+
+export function lastRelease(): Release {
+  return JSON.parse(readFileSync(FILE, "utf8")) as Release;
+}
+
+/** Returns the digest of everything that users run: the code that acts on a cluster, the rehearsal and the package's own files. */
+export function releaseDigest(root: string): string {
+  const hash = createHash("sha256").update(digestOfProgram(root));
+  const files = ["package", "rehearsal"]
+    .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile() && !/^\.|\.md$/.test(entry.name))
+    .map((entry) => relative(root, join(entry.parentPath, entry.name)));
+  for (const file of files.sort()) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
+  return hash.digest("hex");
+}
+
+if (require.main === module) {
+  const release: Release = { version: programVersion(), digest: releaseDigest(PROJECT_ROOT) };
+  writeFileSync(FILE, `${JSON.stringify(release, undefined, 2)}\n`);
+}
