@@ -14,6 +14,7 @@ import { rolesFor, rulesOf } from "../../docs/generate/roles";
 import { readClusterState } from "../../components/gate/read/clusterState";
 import { findServers } from "../../components/gate/read/server/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
+import { MONITORING } from "../support/fixtures/monitors";
 import { BASE, overlayRepository } from "../support/fixtures/overlayRepository";
 import { recordingPermissions, type Place } from "../support/usedPermissions";
 
@@ -53,10 +54,12 @@ async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
   };
   const kube = recordingPermissions(fixture.kube, note);
   const git = { checkout: overlayRepository().checkout, helmRelease: BASE };
-  await readClusterState(configOf({ stage: "land", alerts: { enabled: true }, git }), {
-    ...fixture.access,
-    kube,
-  });
+  const config = configOf({ stage: "land", alerts: { enabled: true }, git });
+  await readClusterState(config, { ...fixture.access, kube });
+  // The gate lists the monitors of OpenBao's namespace only if it may not list those of all namespaces.
+  for (const plural of ["servicemonitors", "podmonitors"])
+    fixture.kube.fail("get", `${MONITORING}/${plural}`, 403, "Forbidden");
+  await readClusterState(config, { ...fixture.access, kube });
   return [...used.values()];
 }
 

@@ -10,7 +10,7 @@ const EDITS_IN_PLACE =
   /\b(?:[Rr]emove[ds]?|rename|Correct|lower|Move the (?:text|config)|In the audit blocks|Write the server's config)\b/;
 /** Sentences that only describe a value. The last is about harden.seal.values, whose lists the program appends. */
 const DESCRIBES =
-  /^Changes to the|volumes names$|^standalone mode for|has storage "raft"$|config is (?:not in|left out)|differs from|seal[.-]values/;
+  /^Changes to the|: see below\.$|volumes names$|^standalone mode for|has storage "raft"$|config is (?:not in|left out)|differs from|seal[.-]values/;
 
 function isSafe({ file, value, sentence, context }: Mention): boolean {
   if (EDITS_IN_PLACE.test(sentence) || DESCRIBES.test(sentence)) return true;
@@ -38,9 +38,9 @@ describe("advice that changes Helm values", () => {
   });
 
   it("prints values only in places that the contract test renders, because they have an entry in PRINTED", () => {
-    // Neither the spec of an object nor a list can be Helm values.
+    // The spec of an object, a list, and the copy of a monitor are no Helm values.
     const prints =
-      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[)/g;
+      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[|copyForAll)/g;
     const places = filesIn("components", ".ts")
       .filter(([file]) => file !== "components/gate/checks/shared/valuesRemedy.ts")
       .flatMap(([file, text]) => (text.match(prints) ?? []).map(() => file));
