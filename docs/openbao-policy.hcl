@@ -1,4 +1,4 @@
-# The rights in OpenBao of the token that the program uses: no more is needed for any stage, and a root token is not either.
+# The permissions in OpenBao of the token that the program uses. Only the config key harden.shares needs a root token instead.
 # Set BAO_ADDR, BAO_TOKEN and, with a private CA, BAO_CACERT. Then run:
 #
 #   bao policy write raft-migration docs/openbao-policy.hcl
