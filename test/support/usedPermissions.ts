@@ -62,7 +62,8 @@ function note(
   const kind = `${parts["kind"]}${sub}${parts["group"] === undefined ? "" : `.${parts["group"]}`}`;
   // A Role can grant access to its own namespace, as to any object in it.
   const isNamespaced = parts["space"] !== undefined || parts["kind"] === "namespaces";
-  // The program has no Role in the namespace "default", so only a ClusterRole could grant a right there.
-  const place = isNamespaced && parts["space"] !== "/namespaces/default" ? "namespace" : "cluster";
+  // The program has no Role in these two namespaces, so only a ClusterRole could grant a right there.
+  const place =
+    isNamespaced && !/\/(?:default|kube-system)$/.test(parts["space"] ?? "") ? "namespace" : "cluster";
   used.add(`${verb === "get" && parts["name"] === undefined ? "list" : verb} ${kind}`, place);
 }
