@@ -8,13 +8,13 @@ import type { NodeStatus } from "../read/server/readOpenBao";
  * What is known about one server's store:
  * - `data`: the server answers, and has a Raft store.
  * - `empty`: the server runs, and has none.
- * - `no-claim`: neither the pod nor its data claim exists.
+ * - `no-volume`: the server's data claim does not exist, or is new and has no volume yet.
  * - `held-back`: the claim exists, but Kubernetes creates the pod only when an earlier, empty server is ready.
  * - `unknown`: the server cannot be asked for another reason.
  */
 export type RaftStore = { readonly pod: string; readonly ordinal: number } & (
   | { readonly kind: "data"; readonly status: NodeStatus }
-  | { readonly kind: "empty" | "no-claim" | "held-back" | "unknown" }
+  | { readonly kind: "empty" | "no-volume" | "held-back" | "unknown" }
 );
 
 /** Returns one entry for each replica of the StatefulSet, and for each further pod that still exists. */
@@ -31,22 +31,24 @@ export function raftStores(facts: StatusFacts, { release }: MigrationConfig): Ra
     if (waitsToJoin(facts, pod) || (isOnRaft && !status.seal.initialized))
       stores.push({ pod, ordinal, kind: "empty" });
     else if (isOnRaft) stores.push({ pod, ordinal, kind: "data", status });
+    else if (lacksVolume(facts, ordinal)) stores.push({ pod, ordinal, kind: "no-volume" });
     else if (pods.some(({ name }) => name === pod)) stores.push({ pod, ordinal, kind: "unknown" });
-    else if (lacksClaim(facts, ordinal)) stores.push({ pod, ordinal, kind: "no-claim" });
     else {
-      const isHeld = set?.podManagementPolicy === "OrderedReady" && stores.some(blocksLaterPods);
+      const waitsForJoin =
+        set?.podManagementPolicy === "OrderedReady" && !/uninitcode=2/.test(set.readinessPath ?? "");
+      const isHeld = waitsForJoin && stores.some(blocksLaterPods);
       stores.push({ pod, ordinal, kind: isHeld ? "held-back" : "unknown" });
     }
   }
   return stores;
 
   function blocksLaterPods({ kind, pod }: RaftStore): boolean {
-    return kind === "empty" && pods.some(({ name, ready }) => name === pod && !ready);
+    return isLost({ kind }) && pods.some(({ name, ready }) => name === pod && !ready);
   }
 }
 
-export function isLost({ kind }: RaftStore): boolean {
-  return kind === "empty" || kind === "no-claim";
+export function isLost({ kind }: Pick<RaftStore, "kind">): boolean {
+  return kind === "empty" || kind === "no-volume";
 }
 
 /**
@@ -60,11 +62,13 @@ export function waitsToJoin({ servers, peerLogs }: StatusFacts, pod: string): bo
   return !isUnsealed && valueOr(peerLogs, undefined)?.[pod]?.triesToJoin === true;
 }
 
-function lacksClaim({ statefulSet, claims }: StatusFacts, ordinal: number): boolean {
+function lacksVolume({ statefulSet, claims }: StatusFacts, ordinal: number): boolean {
   const hasTemplate = valueOr(statefulSet, undefined)?.claimTemplates.some(({ name }) => name === "data");
   return (
     hasTemplate === true &&
     claims.known &&
-    !claims.value.some((claim) => claim.template === "data" && claim.ordinal === ordinal)
+    !claims.value.some(
+      (claim) => claim.template === "data" && claim.ordinal === ordinal && claim.volume !== "",
+    )
   );
 }

@@ -140,7 +140,8 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: re
   if (silent !== undefined && (since === undefined || !isStarting(facts)))
     return { ...(hanging ?? silent), served: null };
   const [main] = findings;
-  const lost = since === undefined && !sealIsChanging(facts) ? lostQuorum(facts, config) : undefined;
+  const isSettled = since === undefined && !sealIsChanging(facts);
+  const lost = isSettled ? (splitCluster(facts, config) ?? lostQuorum(facts, config)) : undefined;
   const blocked = hanging?.state === "hanging" ? hanging : (lost ?? cutOffServer(facts, config));
   if (blocked !== undefined) return { ...blocked, served: false, ...(since && { since }) };
   const restart = cutoverRestart(facts, config, main);

@@ -1,8 +1,9 @@
 // Diagnoses a Raft cluster that cannot elect a leader, because servers have lost their data.
 import { isForward } from "../../cluster/journal";
-import { docsPath, quoteForShell } from "../../config/commands";
+import { docsPath, kubectl, quoteForShell } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart, Snippet } from "../../config/remedy";
+import { amount } from "../../text/text";
 import { followersHaveJoined } from "../derived/progress";
 import { isLost, raftStores, type RaftStore } from "../derived/raftStores";
 import { valueOr } from "../read/observed";
@@ -21,7 +22,9 @@ const KEEP_EVERYTHING =
  * starting those that the quorum needs. Call it only if no server is active, and none may be.
  */
 export function lostQuorum(facts: StatusFacts, config: MigrationConfig): Finding | undefined {
-  if (!allHaveJoined(facts, config) || nextStartOf(facts).opensStore === false) return undefined;
+  const isOnRaft =
+    valueOr(facts.renderedStorage, "raft") === "raft" && nextStartOf(facts).opensStore !== false;
+  if (!isOnRaft || !allHaveJoined(facts, config)) return undefined;
   const stores = raftStores(facts, config);
   const quorum = Math.floor(stores.length / 2) + 1;
   const lost = stores.filter(isLost);
@@ -29,6 +32,10 @@ export function lostQuorum(facts: StatusFacts, config: MigrationConfig): Finding
   const held = stores.filter(({ kind }) => kind === "held-back");
   const isQuorumLost = stores.length - lost.length < quorum;
   const isBlocked = held.length > 0 && survivors.length < quorum;
+  if (lost.length > 0 && survivors.length < quorum) {
+    const scaledDown = scaledDownFinding(facts, config, stores);
+    if (scaledDown !== undefined) return scaledDown;
+  }
   if (lost.length === stores.length || !(isQuorumLost || isBlocked)) return undefined;
   const logs = valueOr(facts.peerLogs, undefined);
   // A server that has just been recovered is the only voter, and needs a moment to elect itself.
@@ -57,6 +64,31 @@ export function lostQuorum(facts: StatusFacts, config: MigrationConfig): Finding
   };
 }
 
+/** Returns a finding if the StatefulSet leaves out a data claim. That claim may belong to a voter, so no quorum can be counted. */
+function scaledDownFinding(
+  facts: StatusFacts,
+  { release }: MigrationConfig,
+  stores: readonly RaftStore[],
+): Finding | undefined {
+  const replicas = valueOr(facts.statefulSet, undefined)?.replicas ?? 0;
+  const claims = valueOr(facts.claims, []).filter(
+    ({ template, ordinal }) => template === "data" && ordinal >= replicas,
+  );
+  if (claims.length === 0 || replicas === 0) return undefined;
+  const spec = { ordinals: null, replicas: Math.max(...claims.map(({ ordinal }) => ordinal)) + 1 };
+  return {
+    state: "no-leader",
+    cause: `there is no Raft leader, and StatefulSet ${release} has only ${amount(replicas, "replica")}`,
+    warning: KEEP_EVERYTHING,
+    evidence: stores.map(describeStore),
+    remedy: [
+      `Your data may be intact on ${claims.map(({ name }) => name).join(" and ")}. Start every server that has a claim, and check the status again:`,
+      kubectl(["patch", "statefulset", release, "-p", JSON.stringify({ spec })]),
+      `If those servers were removed from Raft before the failure, follow ${docsPath("lost-quorum.md")} instead.`,
+    ],
+  };
+}
+
 /** While steps add or remove voters, a server without data is normal, and does not count for the quorum. */
 export function allHaveJoined(facts: StatusFacts, { replicas }: MigrationConfig): boolean {
   return !valueOr(facts.journal, []).some(isForward) || followersHaveJoined(facts, replicas);
@@ -67,8 +99,8 @@ function describeStore(store: RaftStore): string {
   switch (store.kind) {
     case "empty":
       return `${pod} has no Raft data, and cannot be unsealed without a leader.`;
-    case "no-claim":
-      return `${pod} has no Raft data, because its claim does not exist.`;
+    case "no-volume":
+      return `${pod} has no Raft data, because it has no data volume.`;
     case "held-back":
     case "unknown":
       return `It is not known what claim data-${pod} contains, because its server cannot be asked.`;

@@ -1,5 +1,6 @@
 // Diagnoses a Raft cluster that has unsealed nodes but no active node.
 import { amount } from "../../text/text";
+import { docsPath } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import { partsOf } from "../../config/remedy";
 import { valueOr } from "../read/observed";
@@ -27,11 +28,10 @@ export function noLeader(facts: StatusFacts, config: MigrationConfig, others: re
       evidence: others.flatMap(({ cause, evidence }) => [`${cause}.`, ...evidence]),
       // The remedy for a sealed node covers all sealed nodes, and is the quickest way to a quorum. An empty node
       // cannot join until the others have one.
-      remedy: (
-        others.find(({ state }) => state === "sealed") ??
-        others.find(({ state }) => state !== "empty") ??
-        main
-      ).remedy,
+      remedy: others.find(({ state }) => state === "sealed")?.remedy ?? [
+        ...(others.find(({ state }) => state !== "empty") ?? main).remedy,
+        `If a server's Kubernetes node is dead, see ${docsPath("day-after.md#a-dead-node")}.`,
+      ],
     };
   const evidence = others.map(({ cause }) => `${cause}.`);
   // While steps add or remove voters, most nodes can be unsealed although most voters are not.

@@ -7,8 +7,9 @@ import { prints } from "../../../support/printed";
 import { podPath, type OperatedCluster } from "../../cli/servers/operatedCluster";
 import { LOGS, screenOf, threeVoters, withLog } from "./realLogs";
 
-/** A number is the applied index of an unsealed server. "no pod" keeps the claim. */
-type Server = number | "sealed" | "empty" | "joining" | "hangs joining" | "no pod" | "no claim" | "pending";
+/** A number is the applied index of an unsealed server. "no pod" keeps the claim, and "unbound" has a new one without a volume. */
+type Server =
+  number | "sealed" | "empty" | "joining" | "hangs joining" | "no pod" | "no claim" | "pending" | "unbound";
 
 const RECOVERY = /SURVIVOR=|peers\.json/;
 const HARMFUL = /Allow the TCP ports|The data is intact|lost, restore a snapshot/;
@@ -29,12 +30,15 @@ function leaderless(...servers: Server[]): OperatedCluster {
     }
     server.health = kind === "empty" ? 501 : 503;
     Object.assign(server.seal, { sealed: true, initialized: kind !== "empty" });
-    const phase = kind === "pending" ? "Pending" : "Running";
+    const phase = kind === "pending" || kind === "unbound" ? "Pending" : "Running";
     fixture.patch(podPath(n), { status: { phase, conditions: [{ type: "Ready", status: "False" }] } });
     if (kind === "empty" || kind.endsWith("joining")) withLog(fixture, n, LOGS.redirectedToLostLeader);
     if (kind === "hangs joining") server.failure = new NoAnswer("no answer within 10 ms");
     if (kind.startsWith("no ")) fixture.kube.drop(podPath(n));
-    if (kind === "no claim") fixture.kube.drop(`${NS}/persistentvolumeclaims/data-openbao-${n}`);
+    const claim = `${NS}/persistentvolumeclaims/data-openbao-${n}`;
+    if (kind === "no claim") fixture.kube.drop(claim);
+    if (kind === "unbound")
+      fixture.patch(claim, { spec: { volumeName: null }, status: { phase: "Pending" } });
   });
   return cluster;
 }
@@ -45,6 +49,7 @@ describe("the diagnosis of a lost quorum", () => {
   for (const [servers, survivor] of [
     [[49, "empty", "no claim"], 0],
     [["empty", "no claim", 49], 2],
+    [[49, "unbound", "no claim"], 0],
     [["empty", 49, "empty"], 1],
     [[49, "joining", "no claim"], 0],
     [[49, "hangs joining", "no claim"], 0],
@@ -83,6 +88,7 @@ describe("the diagnosis of a lost quorum", () => {
     [["hangs joining", "no pod", "no pod"], "no-leader", / HELD='1 2' /],
     [[49, "empty", "no pod"], "no-leader", /not known what claim data-openbao-2 .* HELD=2 /],
     [[49, "empty", "pending"], "no-leader", /pod openbao-2 is Pending.*describe pod openbao-2/],
+    [[49, "pending", "no claim"], "no-leader", /day-after\.md#a-dead-node/],
     [[49, "empty", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "no pod"], "no-leader", /npm run unseal/],
@@ -94,6 +100,36 @@ describe("the diagnosis of a lost quorum", () => {
       assert.doesNotMatch(screen.text, RECOVERY);
       assert.doesNotMatch(screen.text, HARMFUL);
     });
+
+  for (const [replicas, servers] of [
+    [1, ["empty", 49, "no pod"]],
+    [1, ["empty", "no claim", 49]],
+    [1, ["empty", "no pod", "no pod"]],
+    [3, [49, "empty", "empty", "no pod", "no pod"]],
+  ] as const)
+    it(`first asks to restore a StatefulSet with ${replicas} replicas, if the servers are: ${servers.join(", ")}`, async () => {
+      const { fixture } = leaderless(...servers);
+      fixture.patch(STATEFUL_SET, { spec: { replicas } });
+      const { text } = await screenOf(fixture);
+      assert.match(text, new RegExp(`kubectl .*patch statefulset openbao .*"replicas":${servers.length}`));
+      assert.doesNotMatch(text, /REPLICAS=|, restore a snapshot/);
+    });
+
+  it("compares no indexes of servers that belong to different clusters, although neither has a leader", async () => {
+    const cluster = leaderless("empty", "empty", 300, "empty", 120);
+    cluster.server(2).seal["cluster_id"] = "new";
+    const { state, text } = await screenOf(cluster.fixture);
+    assert.equal(state, "split");
+    assert.doesNotMatch(text, RECOVERY);
+  });
+
+  it("does not take a pod for held back if the probe will pass on the empty server before it", async () => {
+    const { fixture } = leaderless("empty", "no pod", "no pod");
+    const readinessProbe = { httpGet: { path: "/v1/sys/health?standbyok=true&uninitcode=204" } };
+    const containers = [{ name: "openbao", readinessProbe }];
+    fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
+    assert.doesNotMatch((await screenOf(fixture)).text, /HELD=/);
+  });
 
   it("offers no recovery for servers that are cut off", async () => {
     const { state, text } = await screenWith(49, 49, 49);
