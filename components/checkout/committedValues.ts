@@ -70,19 +70,6 @@ export async function remoteWithUnmergedBranch(
   );
 }
 
-/**
- * Returns "merged" if the remote's default branch has each commit of the local branch, or one with the same changes,
- * and "pushed" if only the remote's branch of that name has them.
- */
-export async function branchState(checkout: string, branch: string): Promise<"merged" | "pushed" | "local"> {
-  const ref = `refs/heads/${branch}`;
-  const { commit } = await findMergedCommit(checkout, branch);
-  if (!/^\+/m.test(await git(checkout, "cherry", commit, ref))) return "merged";
-  const remote = await findRemote(checkout);
-  const pushed = remote && COMMIT.exec(await git(checkout, "ls-remote", "--", remote, ref))?.[1];
-  return pushed === (await git(checkout, "rev-parse", ref)).trim() ? "pushed" : "local";
-}
-
 async function renderCommitValues(
   checkout: string,
   files: CommittedFiles,

@@ -66,12 +66,8 @@ export interface EveryStep {
 
 // The types below are groups of fields that several steps share.
 
-/** The stage whose Helm values have to be merged, and the remote of the checkout if the branch may still need a push. */
-export type MergeRequest = {
-  readonly stage: "land" | "harden";
-  readonly remote?: string;
-  readonly isMerged?: true;
-};
+/** The stage whose Helm values have to be merged, and the remote of the checkout, if there is one. */
+export type MergeRequest = { readonly stage: "land" | "harden"; readonly remote?: string };
 export type Storage = "file" | "raft";
 /** Maps the name of each server pod to its uid and restart count, so that a restart can be detected. */
 export type PodIdentities = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 // The normal end of a run that needs the user to get Helm values into Git. The step and `status` give the same advice.
 import type { MergeRequest } from "../cluster/stepFacts";
-import { docsPath, git as gitCommand, own, type Command } from "../config/commands";
+import { git as gitCommand, own, type Command } from "../config/commands";
 import type { MigrationConfig } from "../config/configSchema";
 import { Refused } from "./step";
 
@@ -42,7 +42,7 @@ export function branchOf({ branch }: { readonly branch: string }, stage: MergeRe
 
 /** Returns how to push the branch, if that is left to the user, and how to continue from there. */
 export function mergeInstructions(
-  { stage, remote = "", isMerged }: MergeRequest,
+  { stage, remote = "" }: MergeRequest,
   { git, valuesFile }: ValuesPlace,
 ): { readonly push?: Instruction; readonly repeat: Instruction } {
   const repeatAfter = (action: string): Instruction => ({
@@ -56,9 +56,11 @@ export function mergeInstructions(
   const branch = branchOf(git, stage);
   const apply =
     git.application === undefined ? "" : `, and apply ${git.application} unless Argo CD does that`;
-  const help = `Branch ${branch} is merged already. Follow ${docsPath("delivery.md#if-the-stage-still-waits")}`;
-  const repeat = repeatAfter(`${isMerged ? help : `Merge branch ${branch}`}${apply}`);
+  const repeat = repeatAfter(`Merge branch ${branch} unless you have done so${apply}`);
   if (git.push || !REMOTE_NAME.test(remote)) return { repeat };
   const commands = [gitCommand("-C", git.checkout, "push", remote, branch)];
-  return { push: { text: "Push the branch with the new Helm values:", commands }, repeat };
+  return {
+    push: { text: "Push the branch with the new Helm values, unless you have done so:", commands },
+    repeat,
+  };
 }

@@ -1,9 +1,9 @@
-import { branchState, findRemote } from "../../checkout/committedValues";
+import { findRemote } from "../../checkout/committedValues";
 import type { MergeRequest } from "../../cluster/stepFacts";
-import { AwaitedMerge, branchOf, type ValuesPlace } from "../../run/awaitedMerge";
+import { AwaitedMerge, type ValuesPlace } from "../../run/awaitedMerge";
 
 /**
- * Ends the step with the request to push and merge the Helm values of a stage, as far as that is still to do.
+ * Ends the step with the request to push and merge the Helm values of a stage.
  * @throws AwaitedMerge always
  */
 export async function askForMerge(
@@ -11,10 +11,6 @@ export async function askForMerge(
   stage: MergeRequest["stage"],
   why: string,
 ): Promise<never> {
-  const { git } = place;
-  // If the remote cannot be read, the user gets the whole request.
-  const state = git && (await branchState(git.checkout, branchOf(git, stage)).catch(() => "local"));
-  if (state === "merged") throw new AwaitedMerge(why, { stage, isMerged: true }, place);
-  const remote = git && state === "local" ? await findRemote(git.checkout) : undefined;
+  const remote = place.git && (await findRemote(place.git.checkout));
   throw new AwaitedMerge(why, { stage, ...(remote !== undefined && { remote }) }, place);
 }

@@ -33,7 +33,6 @@ import { fakeServer } from "../../../support/fakes/fakeOpenBao";
 import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixture";
 import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { printed } from "../../../support/printed";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
 import { recordingPermissions } from "../../../support/usedPermissions";
 
@@ -247,21 +246,18 @@ describe("delivery argocd: stage land", () => {
     Object.assign(fixture.context.input, { git });
     await fixture.runAs(landGit);
     assert.equal(gitIn(checkout)("rev-list", "--count", "main..openbao-raft"), "1");
-    const forge = repository();
-    after(() => rmSync(forge, { recursive: true }));
-    gitIn(checkout)("remote", "add", "forge", forge);
+    gitIn(checkout)("remote", "add", "forge", checkout);
     await awaitsMerge(
       fixture.run(resume),
       /Do not press Sync\.\n/,
       /git -C \S+ push forge openbao-raft\nMerge/,
     );
     await fixture.context.journal.append({ step: "resume", beat: "refused", observed: {} });
-    await awaitsMerge(fixture.run(resume), /does not report .* as Synced.*#if-the-stage-still-waits/);
-    gitIn(checkout)("push", "forge", "openbao-raft");
-    gitIn(forge)("merge", "--squash", "openbao-raft");
-    gitIn(forge)("commit", "-qm", "squashed");
-    const merged = await awaitsMerge(fixture.run(resume), /Branch openbao-raft is merged already/);
-    assert.doesNotMatch(printed(merged), /Merge branch|Push the branch/);
+    await awaitsMerge(
+      fixture.run(resume),
+      /does not report .* as Synced.*#if-the-stage-still-waits/,
+      /Merge branch openbao-raft unless you have done so/,
+    );
     assert.equal(isAutomated(fixture), false);
     const committed = parse(readFileSync(join(checkout, "values.yaml"), "utf8")) as Record<string, object>;
     fixture.argo.commit({ ...committed["openbao"] });

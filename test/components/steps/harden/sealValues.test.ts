@@ -89,7 +89,11 @@ describe("step seal-values (I45, F69)", () => {
       ].map(([key, value]) => [`kustomize.toolkit.fluxcd.io/${key}`, value]),
     );
     await fixture.kube.mergePatch(RELEASE, { metadata: { labels } });
-    await awaitsMerge(runPhases(sealValues, context), /Merge branch openbao-raft-harden\./, /prod harden$/);
+    await awaitsMerge(
+      runPhases(sealValues, context),
+      /Merge branch openbao-raft-harden unless you have done so\./,
+      /prod harden$/,
+    );
     assert.doesNotMatch(landed.live.server.ha.raft.config, /seal/);
     landed.follow(branch());
     await assert.rejects(runPhases(sealValues, context), /Flux to apply the values/);

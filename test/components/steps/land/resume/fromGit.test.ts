@@ -174,9 +174,6 @@ describe("step resume, with the values deployed from Git (hazard F69),", () => {
     });
     const push = /git -C \S+ push origin openbao-raft\nMerge/;
     offer("sha256:1");
-    // The branch is pushed already, so only the merge is asked for.
-    await awaitsMerge(run(), /has nothing newer than sha256:1\.\nMerge/);
-    execFileSync("git", ["-C", bare, "update-ref", "-d", `refs/heads/${GIT.branch}`]);
     await awaitsMerge(run(), /has nothing newer/, push);
     offer("sha256:2");
     applies = { standalone: { enabled: true } };
