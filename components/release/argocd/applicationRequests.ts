@@ -7,8 +7,13 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../text/text";
 import { Refused, type StepContext } from "../../run/step";
 import { adviseOnTimeout, until } from "../../run/until";
-import { allApplications, applicationPath, childEntry, describeApplication } from "./argoApplications";
-import { ifForbidden } from "../ifForbidden";
+import {
+  allApplications,
+  applicationPath,
+  childEntry,
+  describeApplication,
+  findParent,
+} from "./argoApplications";
 import { isEntryFor } from "./serverObjects";
 import { isSyncing, startPatch } from "./syncBlock";
 import { operationId, ownOperation, type Sync } from "./syncOperation";
@@ -41,7 +46,7 @@ export async function refreshApplication(ctx: StepContext, application: KubeObje
 /**
  * Has the Applications above this one read Git, from the top down, and waits until each has applied the next. An
  * Application's own refresh does not show a merge that changes its manifest, such as its inline Helm values. A parent
- * that the user may not patch, or whose sync does not end in time, is left to Argo CD's polling.
+ * that cannot be refreshed, or whose sync does not end in time, is left to Argo CD's polling.
  * @param others the Applications that may be a parent. An Application can be its own, so none is visited twice.
  */
 export async function refreshParents(
@@ -50,19 +55,21 @@ export async function refreshParents(
   others?: readonly KubeObject[],
 ): Promise<void> {
   const all = others ?? (await allApplications(ctx.kube));
-  const parent = all.find((one) => childEntry(one, child));
+  const parent = findParent(all, child);
   if (parent === undefined) return;
   await refreshParents(ctx, parent, all.toSpliced(all.indexOf(parent), 1));
-  if ((await refreshApplication(ctx, parent).catch(ifForbidden(undefined))) === undefined) return;
-  // Argo CD requests the automatic sync before it ends the refresh.
-  await until(`${describeApplication(parent)} to sync`, ctx.input.podTimeoutSeconds, async () => {
-    const seen = await ctx.kube.get<KubeObject>(applicationPath(parent));
-    const isApplied = textAt(childEntry(seen, child), "status") === "Synced";
-    return isApplied || !isSyncing(seen) ? { value: true } : { seen: progressOf(seen) };
-  }).catch((error: unknown) => {
-    if (!(error instanceof KubeError && error.reason === "Timeout")) throw error;
+  try {
+    await refreshApplication(ctx, parent);
+    // Argo CD requests the automatic sync before it ends the refresh.
+    await until(`${describeApplication(parent)} to sync`, ctx.input.podTimeoutSeconds, async () => {
+      const seen = await ctx.kube.get<KubeObject>(applicationPath(parent));
+      const isApplied = textAt(childEntry(seen, child), "status") === "Synced";
+      return isApplied || !isSyncing(seen) ? { value: true } : { seen: progressOf(seen) };
+    });
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
     ctx.log(error.message);
-  });
+  }
 }
 
 /** Waits until no sync is requested or running, and returns the Application. */

@@ -93,7 +93,7 @@ export function hasAutoSync(application: unknown): boolean {
 export async function syncOwner(kube: KubeReader, application: KubeObject): Promise<SyncOwner | undefined> {
   const setName = applicationSetOf(application);
   if (setName !== undefined) return ownerSet(kube, setName, application);
-  const parent = (await allApplications(kube)).find((one) => childEntry(one, application));
+  const parent = findParent(await allApplications(kube), application);
   return parent === undefined ? undefined : ownerApplication(parent, application);
 }
 
@@ -104,6 +104,27 @@ export async function syncRestorer(
 ): Promise<SyncOwner | undefined> {
   const owner = hasAutoSync(application) ? await syncOwner(kube, application) : undefined;
   return owner?.ignoresSyncPolicy === false && !owner.keepsDisabledSync ? owner : undefined;
+}
+
+/**
+ * Returns true if the Application manages this very object. Another Application may deploy one of the
+ * same name to another cluster.
+ */
+export function deploysHere(application: KubeObject, object: KubeObject | undefined): boolean {
+  const owner = labelsAt(object, "metadata", "annotations")[TRACKING]?.split(":")[0];
+  const name = nameOf(application);
+  if (owner !== undefined) return [name, `${application.metadata?.namespace}_${name}`].includes(owner);
+  const destination = at(application, "spec", "destination");
+  return (
+    textAt(destination, "server") === "https://kubernetes.default.svc" ||
+    textAt(destination, "name") === "in-cluster"
+  );
+}
+
+/** Returns the Application that manages the child, or its ApplicationSet. */
+export function findParent(all: readonly KubeObject[], child: KubeObject): KubeObject | undefined {
+  const parents = all.filter((one) => childEntry(one, child));
+  return parents.find((one) => deploysHere(one, child)) ?? parents[0];
 }
 
 /**

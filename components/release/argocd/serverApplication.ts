@@ -1,9 +1,9 @@
 // Finds the Argo CD Application that deploys the server, and the one of its sources that renders the chart.
-import { at, labelsAt, listAt, nameOf, textAt } from "../../cluster/fields";
+import { at, labelsAt, listAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
-import { applicationsOf, describeApplication, TRACKING } from "./argoApplications";
+import { applicationsOf, deploysHere, describeApplication } from "./argoApplications";
 import { chartName, detectWrapper, helmSources } from "../values/wrapperChart";
 import type { ReleaseName } from "../release";
 import { Refused } from "../../run/step";
@@ -59,21 +59,6 @@ export async function serverApplication(kube: KubeReader, server: ReleaseName): 
   if ("unsupported" in found)
     throw new Refused(`delivery argocd cannot be used, because ${found.unsupported}`, "I38");
   return found;
-}
-
-/**
- * Returns true if the Application manages this very StatefulSet. Another Application may deploy one of the
- * same name to another cluster.
- */
-function deploysHere(application: KubeObject, set: KubeObject | undefined): boolean {
-  const owner = labelsAt(set, "metadata", "annotations")[TRACKING]?.split(":")[0];
-  const name = nameOf(application);
-  if (owner !== undefined) return [name, `${application.metadata?.namespace}_${name}`].includes(owner);
-  const destination = at(application, "spec", "destination");
-  return (
-    textAt(destination, "server") === "https://kubernetes.default.svc" ||
-    textAt(destination, "name") === "in-cluster"
-  );
 }
 
 /** @param dependency the key above OpenBao's values, if the config names it */

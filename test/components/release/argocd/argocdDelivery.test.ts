@@ -360,10 +360,33 @@ describe("delivery argocd: stage land below parent Applications", () => {
     assertResumed(fixture);
   });
 
-  it("passes if the user may not patch the parent", async () => {
+  for (const status of [403, 400])
+    it(`passes if the patch of the parent is rejected with ${status}`, async () => {
+      const fixture = (await waiting()).merged();
+      addParent(fixture, "root", ["Application openbao"]);
+      fixture.kube.fail("mergePatch", pathOf("root"), status);
+      await fixture.run(resume);
+      assertResumed(fixture);
+    });
+
+  it("passes if Argo CD never refreshes the parent", async () => {
     const fixture = (await waiting()).merged();
-    addParent(fixture, "root", ["Application openbao"]);
-    fixture.kube.fail("mergePatch", pathOf("root"), 403);
+    const resources = [{ kind: "Application", name: "openbao", namespace: "argocd" }];
+    fixture.kube.put(pathOf("root"), {
+      metadata: { name: "root", namespace: "argocd" },
+      status: { resources },
+    });
+    await fixture.run(resume);
+    assert.match(fixture.said.join(), /argocd\/root to be refreshed/);
+    assertResumed(fixture);
+  });
+
+  it("refreshes this cluster's parent, and not one that deploys an Application of the same name elsewhere", async () => {
+    const fixture = await waiting();
+    addParent(fixture, "a-spoke", ["Application openbao"], () => assert.fail("the other cluster was synced"));
+    addParent(fixture, "root", ["Application openbao"], () => fixture.merged());
+    fixture.kube.patch(pathOf("a-spoke"), { spec: { destination: { name: "spoke" } } });
+    fixture.kube.patch(pathOf("root"), { spec: { destination: { name: "in-cluster" } } });
     await fixture.run(resume);
     assertResumed(fixture);
   });
