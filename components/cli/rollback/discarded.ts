@@ -76,9 +76,7 @@ export function liveDiscardedWrites(folder: string, stack: string, config: Migra
             all.map((name) => `${what} ${JSON.stringify(name)}\n`),
           );
           replacePrivateFile(prepareFile(".txt"), names.join(""));
-          lines.push(
-            `The names of the counted items, and of any that were not compared, are in ${base}.txt.`,
-          );
+          lines.push(`The names of the counted items are in ${base}.txt.`);
         }
         const seconds = config.copyTimeoutSeconds;
         const saved = await onLeader(({ bao, token }) =>

@@ -53,7 +53,7 @@ export function describeLoss(
       return `${clean(path)} (${clean(type)}; ${amount(now, "lease")} now, ${then} before the cutover)`;
     });
   return [
-    ...briefingRow("Counted", unread.length > 0 ? `INCOMPLETE: at least ${counted}` : counted),
+    ...briefingRow("Counted", unread.length > 0 ? `INCOMPLETE: ${counted}` : counted),
     ...briefingRow(
       "Not read",
       unread.length > 0

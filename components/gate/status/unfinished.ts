@@ -34,7 +34,7 @@ function serviceChanges({ services }: StatusFacts, { release }: MigrationConfig)
   const annotations = valueOr(services, []).find(({ name }) => name === release)?.annotations ?? [];
   return Object.entries({
     [LEADER_ONLY_ANNOTATION]: `An interrupted run has pointed Service ${release} at the leader alone, and has not restored it.`,
-    [SELF_HEAL_ANNOTATION]: "An interrupted run has left Argo CD's self-heal switched off.",
+    [SELF_HEAL_ANNOTATION]: "An interrupted run has left Argo CD's self-heal or automatic sync switched off.",
   }).flatMap(([annotation, sentence]) => (annotations.includes(annotation) ? sentence : []));
 }
 

@@ -45,7 +45,7 @@ describe("the list of what a rollback with --discard-writes would lose", () => {
     const entries = all.entries.map((one) => (one.name === "other" ? { ...one, digests: [] } : one));
     assert.match(
       described({ ...all, entries }, inventory({ sampled: "a", other: "b" })),
-      /^Counted INCOMPLETE: at least 0 new and 0 changed .* Not read 1 item\. Any change to these is lost, too, and is not in the count$/,
+      /^Counted INCOMPLETE: 0 new and 0 changed .* Not read 1 item\. Any change to these is lost, too, and is not in the count$/,
     );
   });
 
