@@ -46,20 +46,15 @@ function refusal(consequence: string): Refused {
   return new Refused(`the terminal of this run was closed, so ${consequence}`, "F3");
 }
 
-const endsOutageOnly = new AsyncLocalStorage<true>();
-
-/** Runs steps that no preflight gate has checked. They refuse to stop a server that is available. */
-export function withoutNewOutage<T>(work: () => Promise<T>): Promise<T> {
-  return endsOutageOnly.run(true, work);
-}
+/** While steps run that no preflight gate has checked, it has a function that throws unless OpenBao is known to be down. */
+export const outageGuard = new AsyncLocalStorage<() => Promise<void>>();
 
 /**
  * Is called directly before a step stops the server.
- * @throws Refused if the server is available, and the terminal has closed or the step runs in `withoutNewOutage`
+ * @throws Refused if the server is available and the terminal has closed, or if `outageGuard` refuses
  */
 export async function refuseUnwatchedOutage(isAvailable: () => Promise<boolean>): Promise<void> {
-  if (endsOutageOnly.getStore() && (await isAvailable()))
-    throw new Refused("the server is unsealed again, so it was not stopped. Repeat your command", "F64");
+  await outageGuard.getStore()?.();
   if (isUnwatched() && (await isAvailable())) throw refusal("the server was not stopped");
 }
 

@@ -196,6 +196,7 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
   const CUTOVER: Run = { run: "cutover", delivery: "helm", unseal: "key Secret", statefulSet: "OnDelete" };
   const BEFORE_VALUES = /^stop: create .*jobs$/;
   const IN_COPY = /^carry: /;
+  const BEFORE_SCALE = /^rollback-stop: create .*pods$/;
   const KEEP_WRITES = { rollback: "keep-writes" };
 
   const STATES: readonly (readonly [
@@ -218,6 +219,8 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
     ],
     ["the only voter is sealed", "rollback of three nodes", /^rollback-stop: mergePatch .*scale/, "the pod"],
     ["the server is sealed before its stop", "rollback of one node", /^rollback-trial: /, "the pod"],
+    ["the server is sealed before it is scaled to 0", "rollback of one node", BEFORE_SCALE, "the pod"],
+    ["all servers are sealed", "rollback of three nodes", BEFORE_SCALE, "all pods"],
     ["the servers are stopped", "rollback of three nodes", /^rollback-swap: /, "none"],
     ["the servers are stopped", "discarding rollback of one node", /^rollback-swap: /, "none"],
     ["the server is sealed on file storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
@@ -253,6 +256,32 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
             );
         }));
 
+  // Raft stays sealed in a rollback that discards writes, because clients would lose what they wrote from then on.
+  for (const [run, state, offer] of [
+    ["rollback of one node", "is sealed", "unseal"],
+    ["rollback of one node", "is restarting", "takeover"],
+    ["rollback of three nodes", "is sealed", "unseal"],
+    ["discarding rollback of one node", "is sealed", "takeover"],
+    ["discarding rollback of one node", "is restarting", "takeover"],
+    ["discarding rollback of three nodes", "is sealed", "takeover"],
+  ] as const)
+    it(`no step runs if run "${run}" dies before it scales to 0, and every server ${state}`, () =>
+      afterFault({ ...CUTOVER, run }, { kind: "dies", call: BEFORE_SCALE }, async (user, cluster) => {
+        if (run.endsWith("three nodes")) [1, 2].forEach((n) => cluster.pods.restartContainer(n));
+        await NOT_STOPPED[state]!(user, cluster);
+        assert.equal(await user.endOutageWithoutStack({}), offer);
+      }));
+
+  it("no step runs if the server has served on Raft since the cutover died, and is restarting", () =>
+    afterFault(
+      { ...CUTOVER, unseal: "auto-unseal" },
+      { kind: "dies", call: IN_COPY },
+      async (user, cluster) => {
+        await NOT_STOPPED["is restarting"]!(user, cluster);
+        assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), "nothing");
+      },
+    ));
+
   it("a server that is only sealed on Raft is left to the command unseal, but --undo-on-failure rolls it back", () =>
     afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { services }) => {
       assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), "unseal");
@@ -285,7 +314,7 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
 
   for (const [when, step, refusal] of [
     ["while the user reads the question", "", /no step was run/],
-    ["while the steps run", "rollback-stop", /unsealed again, so it was not stopped/],
+    ["while the steps run", "rollback-stop", /no server was stopped/],
   ] as const)
     it(`a server that is unsealed ${when} is not stopped`, () =>
       afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { servers, services }) => {
@@ -293,4 +322,15 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
         await assert.rejects(user.endOutageWithoutStack(KEEP_WRITES, true), refusal);
         assert.equal(services.whyNotServed(), undefined);
       }));
+
+  it("a server that is unsealed while the steps run, and then gives no answer, is not stopped", () =>
+    afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { servers }) => {
+      user.beforeStepWithoutStack = async (id) => {
+        if (id !== "rollback-stop") return;
+        servers.unseal("openbao-0");
+        await settle();
+        servers.running.delete("openbao-0");
+      };
+      await assert.rejects(user.endOutageWithoutStack(KEEP_WRITES, true), /no server was stopped/);
+    }));
 });

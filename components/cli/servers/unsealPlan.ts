@@ -3,10 +3,10 @@ import { isForward } from "../../cluster/journal";
 import { own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
+import { diagnose, needsKeyBeforeRun, type Diagnosis } from "../../gate/diagnosis/diagnosis";
 import type { Finding } from "../../gate/diagnosis/finding";
 import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
-import { sealIsChanging, pod0, followersHaveJoined } from "../../gate/derived/progress";
+import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/derived/seal";
@@ -49,7 +49,8 @@ export function requireOperable(facts: StatusFacts, config: MigrationConfig): Di
       "I45",
       CONTINUE_RUN,
     );
-  if (diagnosis.needsNoRun === true) return diagnosis;
+  const awaitsLeader = server0(facts)?.seal.sealed === false && needsKeyBeforeRun(facts);
+  if (diagnosis.needsNoRun === true || awaitsLeader) return diagnosis;
   if (diagnosis.state === "stopped" && pod0(facts)?.copy === "failed")
     throw new Refused(diagnosis.cause, "F72", [
       ...adviceOf([diagnosis]),

@@ -3,7 +3,7 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
 import { requestedRollbackMode } from "../../config/rollbackMode";
-import { phaseIn } from "../../gate/derived/progress";
+import { isStoppedByRun, phaseIn } from "../../gate/derived/progress";
 import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
@@ -12,7 +12,7 @@ import { currentRollbackMode } from "../../run/rollbackState";
 import { Refused } from "../../run/step";
 import type { StepRecord } from "../../run/stepRecord";
 import { stepTitle } from "../../run/stepTitles";
-import { withoutNewOutage } from "../../run/unwatched";
+import { outageGuard } from "../../run/unwatched";
 import { EXIT } from "../../steps/runStep";
 import type { CommandContext, StepRunner } from "../commandContext";
 import { whyUnread } from "../servers/unsealPlan";
@@ -26,22 +26,11 @@ export function withSettings(
   return { ...config, rollback: value ?? config.rollback };
 }
 
-/** Returns true if OpenBao is known to be down because of a cutover or a rollback. */
-function isOwnOutage(facts: StatusFacts, config: MigrationConfig): boolean {
-  const { state, since } = diagnose(facts, config);
-  if (whyUnread(facts) !== undefined || state !== "stopped" || since === undefined) return false;
-  // An unsealed server may be about to lead. A rollback that keeps writes takes the followers' votes before its stop.
-  const voters =
-    requestedRollbackMode(config) === "keep-writes"
-      ? [facts.servers[`${config.release}-0`]]
-      : Object.values(facts.servers);
-  const isUnsealed = voters.some((one) => one?.known === true && !one.value.seal.sealed);
-  // The journal cannot tell whether a step stop that failed has changed anything. If not, the old server is only restarting.
-  const isOldServer =
-    !phaseIn(facts).isRollingBack &&
-    valueOr(facts.renderedStorage, undefined) === "file" &&
-    valueOr(facts.statefulSet, undefined)?.replicas !== 0;
-  return !isUnsealed && !isOldServer;
+/** Returns true if OpenBao is known to be down while the journal has an open outage. An unsealed server may be about to lead. */
+function isDown(facts: StatusFacts, config: MigrationConfig): boolean {
+  if (whyUnread(facts) !== undefined || phaseIn(facts).outage === undefined) return false;
+  const isUnsealed = Object.values(facts.servers).some((one) => one.known && !one.value.seal.sealed);
+  return diagnose(facts, config).served === false && !isUnsealed;
 }
 
 /**
@@ -55,9 +44,12 @@ export function stepsThatEndOutage(
   config: MigrationConfig,
   isUndo: boolean,
 ): StepRecord[] | "unseal" | undefined {
-  const { served, acceptsKey } = diagnose(facts, config);
+  const { state, served, acceptsKey, needsNoRun } = diagnose(facts, config);
   const { isRollingBack } = phaseIn(facts);
-  const isOwn = isOwnOutage(facts, config);
+  // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
+  const isSwitched = !isRollingBack && valueOr(facts.renderedStorage, undefined) !== "file";
+  const isStopped = state === "stopped" && (isStoppedByRun(facts) || isSwitched);
+  const isOwn = isStopped && isDown(facts, config) && (isUndo || !needsNoRun);
   if (served !== false) return undefined;
   if (acceptsKey && !(isOwn && isUndo)) return "unseal";
   if (!isOwn) return isRollingBack ? [] : undefined;
@@ -72,19 +64,19 @@ export function stepsThatEndOutage(
   return first < 0 || !isAllowed ? [] : steps.slice(first, last + 1);
 }
 
-/**
- * @returns the exit code
- * @throws Refused if the outage has ended since the steps were chosen
- */
+/** Returns the exit code. @throws Refused if the outage may have ended since the steps were chosen */
 export async function endOutage(
   command: CommandContext & StepRunner,
   steps: readonly StepRecord[],
 ): Promise<number> {
-  if (!isOwnOutage(await command.readFacts(), command.config))
-    throw new Refused("OpenBao is no longer known to be down, so no step was run", "F64");
+  const assertDown = (outcome: string) => async (): Promise<void> => {
+    if (!isDown(await command.readFacts(), command.config))
+      throw new Refused(`OpenBao is no longer known to be down, so ${outcome}`, "F64");
+  };
+  await assertDown("no step was run")();
   for (const step of steps) {
     command.log(stepTitle(step.id));
-    await withoutNewOutage(() => command.runStep(step));
+    await outageGuard.run(assertDown("no server was stopped"), () => command.runStep(step));
   }
   return EXIT.done;
 }

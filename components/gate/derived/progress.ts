@@ -1,5 +1,5 @@
 // Applies the phase (run/phase.ts) to what the gate has read, and answers the questions that checks ask about it.
-import { isEntryOf, type JournalEntry } from "../../cluster/journal";
+import { isEntryOf, isForward, type JournalEntry } from "../../cluster/journal";
 import type { PodView } from "../../cluster/readWorkload";
 import { reaches, type Stage, type MigrationConfig } from "../../config/configSchema";
 import { valueOr } from "../read/observed";
@@ -39,6 +39,13 @@ export function phaseIn(state: PhaseSources): Phase {
 
 export function pod0({ pods }: Pick<ClusterState, "pods">): PodView | undefined {
   return valueOr(pods, []).find(({ ordinal }) => ordinal === 0);
+}
+
+/** Returns true if the StatefulSet is scaled to 0, or step rollback-stop has ended since the last step of the migration. */
+export function isStoppedByRun({ journal, statefulSet }: PhaseSources): boolean {
+  const entries = valueOr(journal, []);
+  const stop = entries.findLastIndex(isEntryOf("rollback-stop", "done", "found"));
+  return valueOr(statefulSet, undefined)?.replicas === 0 || stop > entries.findLastIndex(isForward);
 }
 
 /** Returns true if the data is on Raft, whether or not a server answers. */

@@ -2,7 +2,7 @@
 // this same diagnosis first.
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
-import { sealIsChanging, phaseIn, server0 } from "../derived/progress";
+import { isStoppedByRun, sealIsChanging, phaseIn, server0 } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { cutOffServer } from "./cutOffServer";
@@ -160,17 +160,20 @@ function withoutLeader(facts: StatusFacts, config: MigrationConfig, findings: re
 }
 
 /**
- * Returns true if the journal has an open outage, but the next run needs an unsealed server. Either step stop has not
- * stopped the old server, or the user has chosen to stay on Raft after an attempt to return to file storage.
+ * Returns true if the journal has an open outage, but the next run needs an unsealed server. Either no step has stopped
+ * the server that has the data, or the user has chosen to stay on Raft after an attempt to return to file storage.
  */
-function needsKeyBeforeRun(facts: StatusFacts): boolean {
+export function needsKeyBeforeRun(facts: StatusFacts): boolean {
   const journal = valueOr(facts.journal, []);
-  const { outage } = phaseIn(facts);
-  if (outage?.of !== "cutover") return outage !== undefined && currentRollbackMode(journal) === "one-node";
+  const { outage, isOnRaft } = phaseIn(facts);
+  const storage = server0(facts)?.seal.storageType;
+  const isUntouched = !isStoppedByRun(facts) && isOnRaft && storage === "raft";
+  if (outage?.of !== "cutover")
+    return outage !== undefined && (isUntouched || currentRollbackMode(journal) === "one-node");
   const { startsEmpty, fromSnapshotFile } = facts.method;
   const isOldRaftStore =
     startsEmpty && !fromSnapshotFile && !journal.some(isEntryOf("stop", "done", "found"));
-  return isOldRaftStore || server0(facts)?.seal.storageType === "file";
+  return isOldRaftStore || storage === "file";
 }
 
 /**

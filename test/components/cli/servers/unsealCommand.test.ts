@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { unseal } from "../../../../components/cli/servers/unsealCommand";
 import { NoKey } from "../../../../components/openbao/keys/keySecret";
 import { EXIT } from "../../../../components/steps/runStep";
-import { JOURNAL } from "../../../support/fixtures/gateFixture";
+import { JOURNAL, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { LANDED, OperatedCluster, podPath } from "./operatedCluster";
 import { prints } from "../../../support/printed";
 import { refuses } from "../../../support/refuses";
@@ -127,6 +127,36 @@ describe("the command unseal", () => {
       const cluster = restarted([0], 1).journal(...entries);
       await unseal(cluster.command(config));
       assert.deepEqual(cluster.events, ["key 0"]);
+    });
+
+  const BEFORE_SCALE = [
+    ["unseal-0", "done"],
+    ["rollback-begin", "act", { way: "keep-writes" }],
+    ["rollback-stop", "act"],
+  ] as const;
+
+  it("unseals a server that a rollback has not stopped yet, and waits until it leads", async () => {
+    const cluster = restarted([0], 1).journal(...BEFORE_SCALE);
+    cluster.onEvent = () => {
+      Object.assign(cluster.server(0), { isLeader: false, health: 429 });
+      setTimeout(() => cluster.setSealed(0, false), 800);
+    };
+    await sendsKeysTo(cluster, [0]);
+  });
+
+  for (const [name, spoil] of [
+    ["after a rollback has stopped it", (one) => one.journal(...BEFORE_SCALE, ["rollback-stop", "done"])],
+    ["that a rollback has scaled to 0", (one) => one.fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } })],
+    [
+      "that has started on the out-of-date file storage before the rollback's stop",
+      (one) => (one.apply("2.4.0", { storage: "file" }).start(0).server(0).seal["storage_type"] = "file"),
+    ],
+  ] satisfies [string, (one: OperatedCluster) => unknown][])
+    it(`sends no key to a server ${name}`, async () => {
+      const cluster = restarted([0], 1).journal(...BEFORE_SCALE);
+      spoil(cluster);
+      await refuses(unseal(cluster.command()), "F72");
+      assert.deepEqual(cluster.events, []);
     });
 
   it("sends no key if the journal cannot be read", async () => {
