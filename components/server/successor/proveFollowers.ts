@@ -6,6 +6,7 @@ import { dryRun } from "../../cluster/dryRun";
 import { nameOf } from "../../cluster/fields";
 import { findNodeAutoscaler } from "../../cluster/nodeAutoscaler";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { statefulSetView } from "../../cluster/readWorkload";
 import { docsPath, setConfig } from "../../config/commands";
 import { probeResources } from "../../jobs/start/podResources";
 import { Refused, type StepContext } from "../../run/step";
@@ -46,8 +47,8 @@ export async function proveFollowers(
     );
     for (const clause of result.unproven) ctx.log(`Warning: it is not proven ${clause}.`);
     // A test pod is bound to the present nodes, so it makes no pool grow.
-    const tried = around.nodes.filter(({ name }) => nodes.includes(name));
-    const autoscaler = result.isUnschedulable && (await findNodeAutoscaler(kube, tried));
+    const hasNoNode = result.isUnschedulable && result.node === undefined;
+    const autoscaler = hasNoNode && (await findNodeAutoscaler(kube, statefulSetView(set), around.nodes));
     if (autoscaler)
       return ctx.log(`Warning: no node has room for ${nameOf(pod)} now, so ${autoscaler} has to add one.`);
     if (result.problems.length > 0) {

@@ -15,7 +15,7 @@ export function isStartTest({ path, body }: RecordedWrite): boolean {
 export function answerStartTests(
   kube: FakeKube,
   statusOf: (pod: V1Pod) => object = created,
-  nodeOf: (pod: V1Pod) => string = () => "node-1",
+  nodeOf: (pod: V1Pod) => string | undefined = () => "node-1",
 ): void {
   kube.onWrite((write) => {
     if (write.verb !== "create" || !isStartTest(write)) return;

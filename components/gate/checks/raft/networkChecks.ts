@@ -55,7 +55,12 @@ export const networkChecks: readonly Check[] = [
           const hosts = new Set(fitting.map((node) => node.hostname)).size;
           const requiresSpread = set.spreadKeys.length > 0;
           const found = `${hosts} of ${all.length} nodes can run a server${requiresSpread ? "" : " (no required anti-affinity)"}`;
-          const autoscaler = hosts > 0 ? valueOr(nodeAutoscaler, undefined) : undefined;
+          // With required anti-affinity, each zone can run only one server. New nodes may not bring new zones.
+          const scarceKey = set.spreadKeys
+            .map((key) => countTopologyDomains(key, fitting))
+            .find(({ key, places }) => key !== "kubernetes.io/hostname" && places < config.replicas);
+          const autoscaler =
+            hosts > 0 && scarceKey === undefined ? valueOr(nodeAutoscaler, undefined) : undefined;
           const tooFew = (why: string): Judgement =>
             autoscaler === undefined
               ? fail(why, expected)
@@ -64,11 +69,6 @@ export const networkChecks: readonly Check[] = [
                   isOnlyWarning: true,
                 };
           if (hosts < (requiresSpread ? config.replicas : 1)) return tooFew(found);
-          // With required anti-affinity, each topology key needs as many distinct values as there are
-          // replicas. For example, each zone can run only one server.
-          const scarceKey = set.spreadKeys
-            .map((key) => countTopologyDomains(key, fitting))
-            .find((one) => one.places < config.replicas);
           if (scarceKey === undefined) {
             const unplaced = valueOr(unplacedFollower, undefined);
             if (unplaced !== undefined && unplaced.ordinal < config.replicas)
@@ -83,7 +83,7 @@ export const networkChecks: readonly Check[] = [
           const foundWithTopology = `${found}, with ${amount(places, "value")} of ${key} (required anti-affinity)`;
           return unlabelled.length > 0
             ? unclear(`${foundWithTopology}; without that label: ${shortList(unlabelled)}`, expected)
-            : tooFew(foundWithTopology);
+            : fail(foundWithTopology, expected);
         }),
       );
     }),
@@ -91,7 +91,7 @@ export const networkChecks: readonly Check[] = [
       `Add, uncordon or label nodes, or change ${VALUES.nodeSelector}, ${VALUES.tolerations}, ${VALUES.affinity} or ${VALUES.topologySpreadConstraints} in the Helm values.`,
       keepRest(VALUES.nodeSelector, VALUES.tolerations, VALUES.affinity, VALUES.topologySpreadConstraints),
       ...(config.replicas > 1 ? stayWithOneNode() : []),
-      "If your node pool grows on demand in another way, waive this check. A follower that gets no node is removed again:",
+      "The Cluster Autoscaler is recognised only if you may read the ConfigMap kube-system/cluster-autoscaler-status, which the documented Roles do not allow. If your node pool can add the missing nodes, waive this check. A follower that gets no node is removed again:",
       waive(FOLLOWER_NODES_CHECK, "The node pool grows on demand", config, now),
     ],
   },

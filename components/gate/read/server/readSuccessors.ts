@@ -8,7 +8,6 @@ import { findUnplacedFollower, type UnplacedFollower } from "../../../server/suc
 import { previewSuccessors } from "../../../server/successor/preview";
 import { ADMISSION_TIMEOUT_FACTOR } from "../cluster/readAdmission";
 import { findNodeAutoscaler } from "../../../cluster/nodeAutoscaler";
-import { fittingNodes } from "../../../cluster/nodeFit";
 import { known, observe, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
 
@@ -56,7 +55,5 @@ export async function readNodeAutoscaler(
   nodes: Promise<Observed<readonly NodeView[]>>,
 ): Promise<Observed<string | undefined>> {
   const [set, all] = [valueOr(await pendingSet, undefined), valueOr(await nodes, [])];
-  return reader.read("the node autoscaler", (kube) =>
-    findNodeAutoscaler(kube, set ? fittingNodes(set, all) : []),
-  );
+  return reader.read("the node autoscaler", (kube) => findNodeAutoscaler(kube, set, all));
 }

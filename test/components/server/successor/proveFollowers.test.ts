@@ -35,13 +35,17 @@ function cluster(statusOf: (pod: V1Pod) => object = created): StepFixture {
   };
   fixture.kube.patch(STATEFUL_SET, { spec: { template: { metadata: { labels }, spec } } });
   for (const n of [1, 2, 3]) fixture.kube.put(`/api/v1/nodes/node-${n}`, node(n));
-  answerStartTests(fixture.kube, statusOf, (pod) => allowedNodes(pod).at(-1)!);
+  answerStartTests(fixture.kube, statusOf, (pod) =>
+    statusOf(pod) === FULL ? undefined : allowedNodes(pod).at(-1),
+  );
   return fixture;
 }
 
 const testPods = ({ kube }: StepFixture) =>
   kube.writes.filter((one) => one.verb === "create" && isStartTest(one)).map(({ body }) => body as V1Pod);
 const secondIsFull = (pod: V1Pod) => (pod.metadata!.name!.endsWith("-2") ? FULL : created(pod));
+
+const OF_KARPENTER = { metadata: { labels: { "karpenter.sh/nodepool": "default" } } };
 
 describe("the proof that the followers can start (hazard I42)", () => {
   simulateTime();
@@ -66,7 +70,7 @@ describe("the proof that the followers can start (hazard I42)", () => {
   });
 
   for (const [autoscaler, path, object] of [
-    ["Karpenter", "/api/v1/nodes/node-2", { metadata: { labels: { "karpenter.sh/nodepool": "default" } } }],
+    ["Karpenter", "/api/v1/nodes/node-1", OF_KARPENTER],
     ["the Cluster Autoscaler", "/api/v1/namespaces/kube-system/configmaps/cluster-autoscaler-status", {}],
   ] as const)
     it(`only warns if no node has room for a follower, but ${autoscaler} can add one`, async () => {
@@ -78,6 +82,12 @@ describe("the proof that the followers can start (hazard I42)", () => {
         new RegExp(`no node has room for openbao-2 now, so ${autoscaler} has`),
       );
     });
+
+  it("refuses if a kubelet rejects a follower, because a new node would do so too", async () => {
+    const fixture = cluster(() => ({ phase: "Failed", reason: "SysctlForbidden", message: "rejected" }));
+    fixture.kube.patch("/api/v1/nodes/node-2", OF_KARPENTER);
+    await refuses(proveFollowers(fixture.context), "I42", /SysctlForbidden/);
+  });
 
   it("starts no test pod for a single replica, or with a waiver", async () => {
     const fixture = cluster(secondIsFull);

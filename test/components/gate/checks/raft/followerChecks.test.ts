@@ -316,6 +316,7 @@ describe("the checks that there are nodes for the followers (I42)", () => {
     const { rows } = await reportOn(fixture);
     const remedy = printed(rows.find(({ check }) => check.id === "nodes-for-replicas")?.remedy);
     assert.match(remedy, /openbao-migration:replicas 1$/m);
+    assert.match(remedy, /cluster-autoscaler-status, which the documented Roles do not allow/);
     assert.match(remedy, /waivers\[0\]\.check=nodes-for-replicas.*waivers\[0\]\.expires=2026-12-24/);
   });
 
@@ -328,6 +329,18 @@ describe("the checks that there are nodes for the followers (I42)", () => {
       (await complaints(fixture)).join(),
       /nodes-for-replicas: 2 of 3 .*, but Karpenter may add nodes/,
     );
+  });
+
+  it("block despite Karpenter if the servers need different zones, and there is only one", async () => {
+    const podAntiAffinity = { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: "zone" }] };
+    const fixture = standaloneFixture().patch(STATEFUL_SET, template({ affinity: { podAntiAffinity } }));
+    const labels = { "karpenter.sh/nodepool": "default", zone: "a" };
+    for (const n of [0, 1, 2]) fixture.patch(`/api/v1/nodes/node-${n}`, { metadata: { labels } });
+    for (const unschedulable of [false, true]) {
+      fixture.patch("/api/v1/nodes/node-2", { spec: { unschedulable } });
+      assert.equal(blocks(await reportOn(fixture)), true);
+      assert.doesNotMatch((await complaints(fixture)).join(), /may add nodes/);
+    }
   });
 
   it("can be waived for a node pool that grows on demand", async () => {
