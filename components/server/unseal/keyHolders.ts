@@ -166,9 +166,11 @@ class ProgressReporter {
     const wrong = isReset
       ? "The server has discarded the key shares entered so far: at least one of them was wrong, or the server has restarted. Nothing is lost, but all of them must be entered again. "
       : "";
-    const joins = isFollowerStep(this.ctx.input.step)
-      ? 'While it joins, it answers even a correct last share with "Sealed true". Enter nothing more unless this run asks. '
-      : "";
+    const { step, replicas } = this.ctx.input;
+    const joins =
+      isFollowerStep(step) || (replicas > 1 && /^(?:unseal|repair)-command$/.test(step))
+        ? 'A server that is joining answers even a correct last share with "Sealed true". Enter nothing more unless this run asks. '
+        : "";
     this.reportedProgress = progress;
     this.ctx.log(
       `${this.heading} ${this.pod} is sealed and is waiting for the key holders: ${seen}. ${wrong}${joins}${this.request.instructions(this.end)}`,

@@ -145,13 +145,14 @@ describe("key shares that people hold", () => {
     assert.equal(server.given.length, 2);
   });
 
-  it("are requested for a follower with the notice that it stays sealed until it has joined", async () => {
-    const server = new SharedServer();
-    const said = await open(held("follower-1"), server, () => {
-      setTimeout(() => keyShares().forEach((share) => server.give(share)), 100);
+  for (const step of ["follower-1", "unseal-command"])
+    it(`are requested by ${step} with the notice that a server stays sealed until it has joined`, async () => {
+      const server = new SharedServer();
+      const said = await open(held(step), server, () => {
+        setTimeout(() => keyShares().forEach((share) => server.give(share)), 100);
+      });
+      assert.match(said[0]!, /answers even a correct last share with "Sealed true"/);
     });
-    assert.match(said[0]!, /answers even a correct last share with "Sealed true"/);
-  });
 
   it("are counted from 0 again if one was wrong, and the run says so", async () => {
     const server = new SharedServer();
