@@ -11,7 +11,7 @@ const ROUNDING_MS = 1_000;
 /**
  * Runs the credential plugin once more, so that the outage begins with a fresh credential. The old one stays in use if
  * that fails. Some plugins, such as kubelogin, return the same token until it has expired, so this waits for the end of
- * a token that is about to expire.
+ * a token that is about to expire. Call it before the checks that must directly precede the stop.
  * @throws Refused if OpenBao is available, and the login expires soon and was not renewed (F11)
  */
 export async function renewLogin(
@@ -21,16 +21,16 @@ export async function renewLogin(
   const user = config.getCurrentUser();
   const old = await loginExpiry(config);
   let failure = await config.pluginAuthenticator?.renew(user);
-  const isRenewed = async (): Promise<boolean> => (await loginExpiry(config)) > Math.max(old, Date.now());
-  const expires = describeExpiry(old);
-  if (expires === undefined || (await isRenewed()) || !(await isAvailable())) return;
-  if (failure === undefined && old - Date.now() > SHORTEST_MS) return log(expires);
-  if (failure === undefined && (user?.exec ?? user?.authProvider)) {
-    log(`${expires}. The server keeps running until that login has expired and is renewed`);
+  const isEnding = (await loginExpiry(config)) <= old && old - Date.now() <= SHORTEST_MS;
+  if (isEnding && failure === undefined && (user?.exec ?? user?.authProvider) && (await isAvailable())) {
+    log(`${describeExpiry(old)}. The server keeps running until that login has expired and is renewed`);
     await delay(Math.max(0, old - Date.now()) + ROUNDING_MS);
     failure = await config.pluginAuthenticator?.renew(user);
-    if (await isRenewed()) return;
   }
+  const expiry = await loginExpiry(config);
+  const expires = describeExpiry(expiry);
+  if (expires === undefined || !(await isAvailable())) return;
+  if (failure === undefined && expiry - Date.now() > (expiry > old ? 0 : SHORTEST_MS)) return log(expires);
   throw new Refused(
     `the server was not stopped, because ${expires}, and ${failure?.message ?? "was not renewed"}`,
     "F11",

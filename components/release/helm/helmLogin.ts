@@ -14,7 +14,7 @@ import { record } from "../../openbao/openBaoStatus";
 
 const API_VERSION = "client.authentication.k8s.io/v1";
 const PRINT_SOCKET = 'require("node:net").connect(process.argv[1]).pipe(process.stdout)';
-/** How long a plugin that hangs may prolong the outage, if the kept credential is still valid. */
+/** How long a plugin that hangs may prolong the outage, if the kept credential states that it is still valid. */
 const PATIENCE_MS = 5_000;
 
 /** Calls `use` with the environment variables for Helm. There are none unless the user logs in with a plugin alone. */
@@ -26,11 +26,12 @@ export async function withHelmLogin<T>(
   const { exec, extensions: _unused, ...others } = record(config.writtenUsers.get(name));
   const isImpersonation = (key: string): boolean => /^as(?:-|$)/.test(key);
   if (!exec || Object.entries(others).some(([key, value]) => value && !isImpersonation(key))) return use({});
+  let failure: unknown;
   const server = createServer((socket) => {
     socket.on("error", () => undefined);
     credentialForHelm(config).then(
       (status) => socket.end(JSON.stringify({ apiVersion: API_VERSION, kind: "ExecCredential", status })),
-      () => socket.end(),
+      (error: unknown) => ((failure = error), socket.end()),
     );
   });
   const folder = mkdtempSync(join(tmpdir(), "openbao-raft-"));
@@ -44,6 +45,8 @@ export async function withHelmLogin<T>(
     });
     // Of several kubeconfig files, the first one that defines a user wins.
     return await use({ KUBECONFIG: [file, ...kubeConfigFiles()].join(delimiter) });
+  } catch (error) {
+    throw failure ?? error;
   } finally {
     server.close();
     rmSync(folder, { recursive: true, force: true });
@@ -57,6 +60,8 @@ export async function withHelmLogin<T>(
 async function credentialForHelm(config: KubeConfig): Promise<Credential> {
   const renewal = config.pluginAuthenticator?.renew(config.getCurrentUser());
   await Promise.race([renewal, delay(PATIENCE_MS, undefined, { ref: false })]);
+  const kept = await pluginCredential(config);
+  if (!(Date.parse(kept?.expirationTimestamp ?? "") > Date.now())) await renewal;
   const { expirationTimestamp, ...secret } = (await pluginCredential(config)) ?? {};
   // With an expiry time in the past, Helm would ask again for every request.
   return Date.parse(expirationTimestamp ?? "") > Date.now() ? { ...secret, expirationTimestamp } : secret;

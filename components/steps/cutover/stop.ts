@@ -143,7 +143,11 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
       return stopPods(ctx, await serverPods(ctx));
     }
     const { needsKeyHolders } = await runLastChecks(ctx, current);
-    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") await prepareForRollingUpdate(ctx);
+    // With RollingUpdate, applying the Helm values replaces the pod, and so begins the outage.
+    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") {
+      await holdVolumes(ctx, "run");
+      outlastLostConnection();
+    }
     if (needsKeyHolders)
       ctx.log(
         "the server stops now. The key holders are asked for their key shares as soon as the data is on Raft",
@@ -193,6 +197,7 @@ async function runLastChecks(
   // The next pod must be proven able to start before the Helm values are applied, because with updateStrategy
   // RollingUpdate applying them already replaces the pod.
   if (isUp) await proveSoleSuccessor(ctx, "cutover");
+  await renewLogin(ctx, () => staysAvailable(ctx));
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   return { needsKeyHolders: unsealMethod === "people" };
 }
@@ -203,16 +208,6 @@ async function wasRestartedTooEarly(ctx: StepContext, current: ServerState): Pro
   // the values no longer do.
   const selectsRaft = current.valuesSelectRaft || (current.status0 === undefined && (await rendersRaft(ctx)));
   return isBlockedByGuard(ctx, { ...current, valuesSelectRaft: selectsRaft });
-}
-
-/**
- * With updateStrategy RollingUpdate, applying the Helm values replaces the pod and so begins the outage. The
- * preparations that otherwise directly precede the stop are therefore made before the values are applied.
- */
-async function prepareForRollingUpdate(ctx: StepContext): Promise<void> {
-  await holdVolumes(ctx, "run");
-  await renewLogin(ctx, () => staysAvailable(ctx));
-  outlastLostConnection();
 }
 
 /**
@@ -273,7 +268,6 @@ async function restartServer(
 }
 
 async function beginOutage(ctx: StepContext, driver: OutageDriver): Promise<void> {
-  await renewLogin(ctx, () => staysAvailable(ctx));
   await ctx.lease.assertHeld();
   announceOutage(ctx, driver);
 }

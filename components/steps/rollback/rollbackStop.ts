@@ -101,10 +101,9 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     if (!deliveryOf(ctx.input).userAppliesValues) await refuseLosingEdits(ctx);
     if (ctx.input.rollbackMode === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
+    const isAvailable = async (): Promise<boolean> => (await readServerState(ctx)).status0?.sealed === false;
+    await renewLogin(ctx, isAvailable);
     await stopAllServers(ctx, "rollback", async () => {
-      const isAvailable = async (): Promise<boolean> =>
-        (await readServerState(ctx)).status0?.sealed === false;
-      await renewLogin(ctx, isAvailable);
       await ctx.lease.assertHeld();
       if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx)))
         await recordRaftIssuers(ctx);

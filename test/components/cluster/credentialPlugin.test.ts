@@ -177,15 +177,15 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.match(await renew(loadKubeConfig()), /expires within 5 min/);
   });
 
-  it("allows the stop at once if the plugin issues a new short-lived token on every run", async () => {
-    const [first, second] = [0.5, 1].map((minutes) =>
+  it("allows the stop at once if the plugin issues a new short-lived token on every run, and says when that one expires", async () => {
+    const [first, second] = [0.5, 1.5].map((minutes) =>
       JSON.stringify({ status: { token: "example", expirationTimestamp: inMinutes(minutes) } }),
     );
     usePlugin(
       "",
       `if [ -e ${folder}/runs ]; then echo '${second}'; else touch ${folder}/runs; echo '${first}'; fi`,
     );
-    assert.equal(await renew(loadKubeConfig()), "");
+    assert.equal(await renew(loadKubeConfig()), "your Kubernetes login expires within 2 min");
   });
 
   it("refuses the stop at once if a token without a plugin has seconds left", async () => {
@@ -256,16 +256,29 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.deepEqual(await withHelmLogin(config, askAsHelm), { token: "example" });
   });
 
-  it("gives Helm the kept credential while the plugin still hangs", async () => {
+  /** Returns the token that Helm gets if the plugin needs longer for the token "new" than Helm's patience lasts. */
+  const askSlowPlugin = async (kept: Credential): Promise<string | undefined> => {
     usePlugin(
       "",
-      `[ ! -e ${folder}/runs ] || { sleep 9; touch ${folder}/ended; exit 1; }; touch ${folder}/runs; echo '{"status":{"token":"example"}}'`,
+      `[ ! -e ${folder}/runs ] || { sleep 9; echo '{"status":{"token":"new"}}'; exit; }; touch ${folder}/runs; echo '${JSON.stringify({ status: kept })}'`,
     );
     const config = loadKubeConfig();
     await config.applyToHTTPSOptions({});
-    assert.deepEqual(await withHelmLogin(config, askAsHelm), { token: "example" });
-    assert.equal(existsSync(join(folder, "ended")), false);
+    return (await withHelmLogin(config, askAsHelm)).token;
+  };
+
+  it("gives Helm a kept credential that has not expired while the plugin still hangs", async () => {
+    assert.equal(await askSlowPlugin({ token: "old", expirationTimestamp: inMinutes(60) }), "old");
   }).timeout(40_000);
+
+  it("lets Helm wait for a slow plugin if the kept credential announces no expiry", async () => {
+    assert.equal(await askSlowPlugin({ token: "old" }), "new");
+  }).timeout(40_000);
+
+  it("names the plugin if Helm fails because there is no credential", async () => {
+    usePlugin("", "exit 1");
+    await assert.rejects(withHelmLogin(loadKubeConfig(), askAsHelm), /the credential plugin "sh"/);
+  });
 
   it("reports a failed plugin during a step as a failed login, and not as a lost connection", async () => {
     usePlugin("", "exit 1");

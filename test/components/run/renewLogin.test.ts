@@ -1,0 +1,39 @@
+import assert from "node:assert/strict";
+import { MIGRATION_METHODS } from "../../../components/config/migrationMethod";
+import { WATCHER_FILE } from "../../../components/run/unwatched";
+import { stop } from "../../../components/steps/cutover/stop";
+import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
+import { runPhases } from "../../../components/steps/runStep";
+import { obeyed } from "../../support/fixtures/obeyedFixture";
+import { moved } from "../../support/fixtures/rollbackFixture";
+import { SCALE, StepFixture } from "../../support/fixtures/stepContext";
+import { fixtures } from "../../support/fixtures/stepFixtures";
+import { keepEnvironment } from "../../support/keptEnvironment";
+
+/** Calls `work` whenever the login is renewed. */
+function onRenewal({ kube }: StepFixture, work: () => unknown): void {
+  Object.assign(kube.config, {
+    pluginAuthenticator: { isAuthProvider: () => false, renew: async () => void work() },
+  });
+}
+
+describe("the renewal of the login, which can take two minutes,", () => {
+  keepEnvironment(WATCHER_FILE);
+
+  it("comes before step stop checks for the last time that the terminal is open", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    const context = obeyed(fixture, MIGRATION_METHODS.migrate);
+    onRenewal(fixture, () => (process.env[WATCHER_FILE] = "/no/such/file"));
+    await assert.rejects(runPhases(stop, context), /terminal of this run was closed/);
+    assert.deepEqual(fixture.kube.writesTo(SCALE), []);
+  });
+
+  it("comes before step rollback-stop looks for volumes to hold", async () => {
+    const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
+    fixture.statefulSet(1).pod("openbao-0", "uid-0");
+    const readsClaims = () => /persistentvolumeclaims"/.test(JSON.stringify(fixture.kube.reads));
+    onRenewal(fixture, () => (fixture.kube.reads.length = 0));
+    await fixture.run(rollbackStop);
+    assert.ok(readsClaims());
+  });
+});
