@@ -3,10 +3,17 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { JobScript } from "../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { JobScript } from "../support/jobScripts/jobScript";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
-import { runTrial } from "../support/trialScript";
+import { runTrial } from "../support/jobScripts/trialScript";
 
 const KEEP = ".openbao-raft-migration";
 

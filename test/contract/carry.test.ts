@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { DEFAULT_MAX_ENTRY_BYTES, maxEntryBytes } from "../../components/run/entrySize";
 import { migrateConfigs } from "../../components/jobs/migrateConfigs";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { JobScript } from "../support/jobScript";
+import { JobScript } from "../support/jobScripts/jobScript";
 
 const ENTRIES = [
   "core/_keyring",

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import Ajv, { type ValidateFunction } from "ajv";
 import { parse } from "yaml";
 import { ciliumPolicyObject } from "../../components/cluster/raftPolicyObjects";
-import { pinnedModule } from "../support/pinnedModule";
+import { pinnedModule } from "../support/checkout/pinnedModule";
 
 /**
  * Validates the policy of stage network against the schema in Cilium's own CRD, which comes from Cilium's Go

@@ -9,7 +9,7 @@ import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOp
 import type { Inventory } from "../../components/openbao/inventory/entries";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
+import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { unseal } from "../../components/openbao/openBaoStatus";
 
 const OLDER_COMMAND = "token create -orphan -policy=raft-migration -period=72h -field=token";

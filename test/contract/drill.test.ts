@@ -7,7 +7,7 @@ import { isolatedSnapshot } from "../../components/openbao/snapshot/isolatedSnap
 import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
 import { until } from "../../components/run/until";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { initialised, RealBao, type Keys } from "../support/realBao";
+import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { FakePostgres } from "./fakePostgres";
 

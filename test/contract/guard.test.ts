@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { FENCE_TEXT, guardJob, type Guard } from "../../components/jobs/stepJobs";
 import { health, unseal } from "../../components/openbao/openBaoStatus";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { JobScript } from "../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
+import { JobScript } from "../support/jobScripts/jobScript";
+import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 
 describe("the guard and the fence file that delivery external puts on the volume, with the real OpenBao (F40),", () => {
   let folder: string;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { compareInventory } from "../../components/openbao/inventory/compareInventory";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
+import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 
 const hmacKey = Buffer.alloc(32, 1);

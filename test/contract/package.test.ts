@@ -18,7 +18,7 @@ import { installedVersions, type LockedPackages } from "../../package/build/pins
 import type * as described from "../../package/index";
 import type * as library from "../../package/library";
 import { PROCESSES, SCRIPTS } from "../../rehearsal/tools/ownPrograms";
-import { deadLinks } from "../support/deadLinks";
+import { deadLinks } from "../support/checkout/deadLinks";
 import { NOT_REACHED, Outside } from "./outside";
 
 const NAME = "openbao-raft-migration";

@@ -23,9 +23,9 @@ import {
   STORING_BAO,
   type Entries,
   type Job,
-} from "../support/fakeVolume";
-import { distinct, putState } from "../support/killedJob";
-import { describeOnLoopDisk, LoopDisk } from "../support/loopDisk";
+} from "../support/jobScripts/fakeVolume";
+import { distinct, putState } from "../support/jobScripts/killedJob";
+import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk";
 import { tempFolder } from "../support/tempFolder";
 
 /** What the old server acknowledged just before its stop: a new entry in a new folder, and an overwritten one. */

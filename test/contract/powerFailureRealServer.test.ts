@@ -6,10 +6,17 @@ import { unseal } from "../../components/openbao/openBaoStatus";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { baoSession } from "../../rehearsal/source/baoSession";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/fakeVolume";
-import { putState } from "../support/killedJob";
-import { describeOnLoopDisk, LoopDisk } from "../support/loopDisk";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/jobScripts/fakeVolume";
+import { putState } from "../support/jobScripts/killedJob";
+import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../support/realServer/realBao";
 
 const SECRETS = ["last1", "last2", "last3"];
 

@@ -13,7 +13,7 @@ import {
   removePeer,
 } from "../../components/openbao/raftVotes";
 import { until } from "../../components/run/until";
-import { initialised, PLAIN, RealBao } from "../support/realBao";
+import { initialised, PLAIN, RealBao } from "../support/realServer/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 
 /**

@@ -9,7 +9,7 @@ import { health } from "../../components/openbao/openBaoStatus";
 import { RateLimited } from "../../components/openbao/quota/rateLimited";
 import { until } from "../../components/run/until";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao } from "../support/realBao";
+import { baoBinary, FILE_STORAGE, initialised, RealBao } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 
 const QUOTA = "sys/quotas/rate-limit/limit";

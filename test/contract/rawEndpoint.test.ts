@@ -14,7 +14,7 @@ import { readableKeys } from "../../components/openbao/storageEntries/entryNames
 import { openEntries } from "../../components/openbao/storageEntries/openEntries";
 import { until } from "../../components/run/until";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { ApiClient } from "./fileOrRaft/apiClient";
 

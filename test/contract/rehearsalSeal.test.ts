@@ -15,7 +15,7 @@ import { parseSeal } from "../../rehearsal/options/seal";
 import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
 import { documentedToken } from "../../rehearsal/source/tokens";
 import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { baoBinary, PLAIN, RealBao } from "../support/realBao";
+import { baoBinary, PLAIN, RealBao } from "../support/realServer/realBao";
 
 /** Returns a function that creates servers, each in its own folder. They are stopped after the suite. */
 function servers(): (name: string) => RealBao {

@@ -14,7 +14,7 @@ import { restore } from "../../components/steps/cutover/restore";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
 import { KEY_SECRET } from "../support/fixtures/stepContext";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 
 const AUDITED = (log: string) => `${PLAIN}
 audit "file" {

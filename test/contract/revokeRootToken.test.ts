@@ -8,12 +8,12 @@ import { revokeRootToken } from "../../components/steps/harden/revokeRootToken";
 import { rotateKey } from "../../components/steps/harden/rotateKey";
 import { runPhases } from "../../components/steps/runStep";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { initialised, type Keys, RealBao } from "../support/realBao";
-import { KEY_SECRET, realStep } from "../support/realStep";
+import { initialised, type Keys, RealBao } from "../support/realServer/realBao";
+import { KEY_SECRET, realStep } from "../support/realServer/realStep";
 import { prints } from "../support/printed";
 import { conceal } from "../../components/openbao/keys/concealed";
 import { underLease } from "../../components/access/underLease";
-import type { AnyInput } from "../support/stepInputs";
+import type { AnyInput } from "../support/fixtures/stepInputs";
 
 describe("stage harden with the real OpenBao:", () => {
   let folder: string;

@@ -14,9 +14,16 @@ import { streamSnapshotToCopy } from "../../components/server/rollbackTrialRun";
 import { baoSession, urlPath, type BaoSession } from "../../rehearsal/source/baoSession";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { StepFixture } from "../support/fixtures/stepContext";
-import { JobScript } from "../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
-import { runTrial } from "../support/trialScript";
+import { JobScript } from "../support/jobScripts/jobScript";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../support/realServer/realBao";
+import { runTrial } from "../support/jobScripts/trialScript";
 import { conceal } from "../../components/openbao/keys/concealed";
 
 const NAMESPACES = ["", "a/", "a/b/"];

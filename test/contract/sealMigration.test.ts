@@ -15,7 +15,7 @@ import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
 import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 import { conceal } from "../../components/openbao/keys/concealed";
 

@@ -8,8 +8,8 @@ import { sealStatus } from "../../components/openbao/openBaoStatus";
 import { unsealKeyOf } from "../../components/openbao/keys/keySecret";
 import { sendUnsealKey } from "../../components/server/unseal/giveKey";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, RealBao } from "../support/realBao";
-import { runTrial } from "../support/trialScript";
+import { baoBinary, FILE_STORAGE, RealBao } from "../support/realServer/realBao";
+import { runTrial } from "../support/jobScripts/trialScript";
 import { reveal } from "../../components/openbao/keys/concealed";
 
 // These exit codes are defined in jobs/serve.sh.

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { JobScript, type ScriptRun } from "../support/jobScript";
+import { JobScript, type ScriptRun } from "../support/jobScripts/jobScript";
 
 const EXIT_CONFIG_REFUSED = 25;
 

@@ -12,8 +12,15 @@ import { until } from "../../components/run/until";
 import { judgeLiveServer } from "../../components/steps/comparisonVerdict";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { StepFixture } from "../support/fixtures/stepContext";
-import { JobScript } from "../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { JobScript } from "../support/jobScripts/jobScript";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../support/realServer/realBao";
 import { refuses } from "../support/refuses";
 
 const hmacKey = Buffer.alloc(32, 1);

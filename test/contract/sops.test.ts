@@ -9,7 +9,7 @@ import {
   type SopsKeyPlace,
 } from "../../components/checkout/sopsKeyFile";
 import { ageIdentity } from "../../rehearsal/source/sopsCheckout";
-import { watchProcesses, type ProcessWatch } from "../support/processWatch";
+import { watchProcesses, type ProcessWatch } from "../support/leaks/processWatch";
 import { locate } from "../../rehearsal/tools/locate";
 import { partOf } from "../../rehearsal/tools/toolList";
 import { toolPath } from "../../rehearsal/tools/tools";

@@ -12,7 +12,7 @@ import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer";
 import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
 import { verifySource } from "../../rehearsal/source/verifySource";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
+import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 
 const FILE = PLAIN.replace(/storage "raft" \{[^}]*\}/, 'storage "file" {\n  path = "DATA"\n}').replace(
   /cluster_\w+ = .*/g,

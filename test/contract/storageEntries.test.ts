@@ -17,9 +17,9 @@ import { openEntries, type OpenOptions } from "../../components/openbao/storageE
 import { until } from "../../components/run/until";
 import { freePort } from "../../rehearsal/tools/freePort";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
+import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
-import { runTrial, type TrialOptions } from "../support/trialScript";
+import { runTrial, type TrialOptions } from "../support/jobScripts/trialScript";
 import { FakePostgres } from "./fakePostgres";
 import { ApiClient } from "./fileOrRaft/apiClient";
 

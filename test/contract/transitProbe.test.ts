@@ -8,7 +8,7 @@ import { compareInventory } from "../../components/openbao/inventory/compareInve
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import type { Inventory } from "../../components/openbao/inventory/entries";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { initialised, RealBao, type Keys } from "../support/realBao";
+import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
 
 const hmacKey = Buffer.alloc(32, 1);
 const DECRYPTING = ["aes", "chacha", "closed", "deleted", "rsa"];

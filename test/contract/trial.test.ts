@@ -7,9 +7,16 @@ import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { JobScript } from "../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realBao";
-import { runTrial } from "../support/trialScript";
+import { JobScript } from "../support/jobScripts/jobScript";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../support/realServer/realBao";
+import { runTrial } from "../support/jobScripts/trialScript";
 
 const NAMESPACES = ["", "a/", "a/b/", "c@x/"];
 /** Some names end in .temp, as the temporary files of the file storage do. */

@@ -15,8 +15,8 @@ import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { until } from "../../components/run/until";
 import { ensureTools } from "../../rehearsal/tools/tools";
 import { FakePostgres } from "./fakePostgres";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realBao";
-import { runTrial, type TrialOptions } from "../support/trialScript";
+import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { runTrial, type TrialOptions } from "../support/jobScripts/trialScript";
 
 const hmacKey = Buffer.alloc(32, 1);
 

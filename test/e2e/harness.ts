@@ -2,7 +2,12 @@
 import assert from "node:assert/strict";
 import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { runsIn, SCENARIO } from "../scopes";
-import { assertEveryClaimHolds, rehearse, reportOf, type RehearsedRun } from "../support/rehearsedRun";
+import {
+  assertEveryClaimHolds,
+  rehearse,
+  reportOf,
+  type RehearsedRun,
+} from "../support/onCluster/rehearsedRun";
 import { argumentsOf, SCENARIOS, type Rehearsed } from "./scenarios";
 
 const row = SCENARIOS.find(({ name }) => name === process.env[SCENARIO]);

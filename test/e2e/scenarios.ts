@@ -3,7 +3,7 @@ import type { Stage } from "../../components/config/configSchema";
 import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
 import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import type { Scope } from "../scopes";
-import type { RehearsedRun } from "../support/rehearsedRun";
+import type { RehearsedRun } from "../support/onCluster/rehearsedRun";
 import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal";
 import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
 import { faultCampaign } from "./journeys/faultCampaign";

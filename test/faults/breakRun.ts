@@ -14,7 +14,7 @@ import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { parseRecord } from "./chooseFaults";
 import { boundedRun } from "./boundedRun";
 import { faultText, isOfResources, type Fault, type RunFault } from "./fault";
-import { untilReadyOrKeptDown } from "../support/podReady";
+import { untilReadyOrKeptDown } from "../support/onCluster/podReady";
 import { type InjectorActions, FaultInjector } from "./faultInjector";
 import { InitJobBeside } from "./initJobBeside";
 import { SecondRun, sleepingRun } from "./secondRun";

@@ -20,7 +20,7 @@ import { ONE_KEY, isAutoUnseal } from "../../rehearsal/options/seal";
 import { stackConfig } from "../../rehearsal/scenarios/stackConfig";
 import { runnerKubeconfig } from "../../rehearsal/scenarios/runnerKubeconfig";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
-import { loudEnv, watchLeaks } from "../support/leakWatch";
+import { loudEnv, watchLeaks } from "../support/leaks/leakWatch";
 import { startExternalSecrets } from "../../rehearsal/standins/externalSecrets/start";
 import { acceptAlerts } from "../../rehearsal/standins/prometheusOperator/alerts";
 import { healthOfServers, wholeCluster } from "../support/fixtures/wholeCluster";

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { podsPath } from "../../components/cluster/paths";
 import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { untilReady } from "../support/podReady";
+import { untilReady } from "../support/onCluster/podReady";
 
 /**
  * Recovery can take several refusals, each with one command: first remove the store, then restore the keys.

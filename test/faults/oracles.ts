@@ -11,7 +11,7 @@ import { REHEARSED_METHODS } from "../../rehearsal/options/rehearsedMethod";
 import { KEY_SECRET, PLATFORM_NAMES } from "../../rehearsal/objects/names";
 import { KEYS_PATH } from "../../rehearsal/source/initialise";
 import type { MovePath } from "./movePath";
-import { untilReady } from "../support/podReady";
+import { untilReady } from "../support/onCluster/podReady";
 import { withServer, clusterIdOf } from "../../rehearsal/cluster/servers";
 import { conceal } from "../../components/openbao/keys/concealed";
 

@@ -31,7 +31,7 @@ import { FollowerFixture } from "../support/fixtures/followerFixture";
 import { annotated, moved, noServer, OLD_VALUES } from "../support/fixtures/rollbackFixture";
 import { VotersFixture } from "../support/fixtures/votersFixture";
 import { copyingPods } from "../support/fakes/copyingPods";
-import { jobsEnd } from "../support/jobsEnd";
+import { jobsEnd } from "../support/fakes/jobsEnd";
 import { carryFixtures, scriptOf, fixtures, withServiceValues } from "../support/fixtures/stepFixtures";
 import { tempFolder } from "../support/tempFolder";
 import { UPGRADE_ANNOTATION, fluxRelease } from "../../components/release/flux/helmRelease";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
-import { COPYING_BAO, JobScript } from "../support/jobScript";
-import { filesOf, keepStates, putState } from "../support/killedJob";
+import { COPYING_BAO, JobScript } from "../support/jobScripts/jobScript";
+import { filesOf, keepStates, putState } from "../support/jobScripts/killedJob";
 import { needs } from "../support/needs";
 
 const THIS = { MIGRATION: "this-migration" };

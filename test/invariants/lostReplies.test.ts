@@ -5,7 +5,7 @@ import { carry } from "../../components/steps/cutover/carry";
 import { externalSecrets } from "../../components/steps/verify/externalSecrets";
 import { stop } from "../../components/steps/cutover/stop";
 import { JOBS, StepFixture, SCALE } from "../support/fixtures/stepContext";
-import { jobsEnd } from "../support/jobsEnd";
+import { jobsEnd } from "../support/fakes/jobsEnd";
 
 const DB = { namespace: "apps", name: "db" };
 

@@ -19,7 +19,7 @@ import type { PlanStage } from "../../components/run/stepRecord";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { carryFixtures, RESEED, scriptOf, fixtures } from "../support/fixtures/stepFixtures";
 import { LABEL_PERMISSIONS, POLICY_READS } from "../../docs/generate/gateReads";
-import { recordingPermissions } from "../support/usedPermissions";
+import { recordingPermissions } from "../support/gate/usedPermissions";
 
 const COMMON = [
   ...PERMISSIONS,

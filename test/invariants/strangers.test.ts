@@ -14,7 +14,7 @@ import { configKey } from "../../components/config/configSchema";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { runGate } from "../../components/gate/gate";
 import { keyFingerprint } from "../../components/openbao/keys/proveKey";
-import { storedInput } from "../support/stepInputs";
+import { storedInput } from "../support/fixtures/stepInputs";
 import { STEP_INPUT, STEP_NAMESPACE_UID } from "../../components/run/stepInput";
 import { LANDED, OperatedCluster, podPath } from "../components/cli/servers/operatedCluster";
 import { restoreConnections, serveCluster } from "../support/fakes/servedCluster";

@@ -9,8 +9,8 @@ import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { parseConfig } from "../../components/config/readConfig";
 import { HELM_RELEASE_FILE, OVERLAY_FILES, VARIABLES_FILE } from "../../rehearsal/source/platformFiles";
 import { addBackup, addPodVolumeBackup, veleroFixture } from "../support/fixtures/veleroFixtures";
-import { gateRow } from "../support/gateRow";
-import { linkPackages } from "../support/linkPackages";
+import { gateRow } from "../support/gate/gateRow";
+import { linkPackages } from "../support/checkout/linkPackages";
 import { tempFolder } from "../support/tempFolder";
 
 const PLATFORM = join(PROJECT_ROOT, "examples/platform");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { fileOf, textOf } from "../../docs/generate/markdown";
 import { PAGES } from "../../docs/generate/pages";
-import { deadLinks } from "../support/deadLinks";
+import { deadLinks } from "../support/checkout/deadLinks";
 import { tempFolder } from "../support/tempFolder";
 
 describe("the manual", () => {

@@ -16,7 +16,7 @@ import { findServers } from "../../components/gate/read/server/findServers";
 import { configOf, RELEASE, standaloneFixture, type GateFixture } from "../support/fixtures/gateFixture";
 import { MONITORING } from "../support/fixtures/monitors";
 import { BASE, overlayRepository } from "../support/fixtures/overlayRepository";
-import { recordingPermissions, type Place } from "../support/usedPermissions";
+import { recordingPermissions, type Place } from "../support/gate/usedPermissions";
 
 const CONFIG = {
   namespace: "openbao",

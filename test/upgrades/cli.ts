@@ -7,7 +7,7 @@ import { SOURCE_NAMESPACE } from "../../rehearsal/objects/namespaces";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { runCommand } from "../../rehearsal/tools/runCommand";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { untilReady } from "../support/podReady";
+import { untilReady } from "../support/onCluster/podReady";
 import { capture } from "./capture";
 import { POINTS, RUN_FOLDER, writeRecord, type Point, type RecordedPoint } from "./record";
 import { ReleasedMigration } from "./releasedMigration";

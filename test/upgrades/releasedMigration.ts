@@ -23,7 +23,7 @@ import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { linkPackages } from "../support/linkPackages";
+import { linkPackages } from "../support/checkout/linkPackages";
 import { CONTENT, POINTS, type Point } from "./record";
 
 export function passed(run: PulumiRun): PulumiRun {

@@ -9,8 +9,8 @@ import { SERVICE_VALUES } from "../../components/release/values/serviceValues";
 import { loadStep } from "../../components/steps/loadStep";
 import { runPhases } from "../../components/steps/runStep";
 import { withIsolatedGit } from "../../rehearsal/tools/isolatedGit";
-import { previewProgram } from "../support/previewError";
-import type { Recorded } from "../support/recordResources";
+import { previewProgram } from "../support/program/previewError";
+import type { Recorded } from "../support/program/recordResources";
 import { looksAgain, POINTS, readRecord, recordedCommits, type Point, type RecordedPoint } from "./record";
 import { RecordedCluster } from "./recordedCluster";
 

@@ -7,7 +7,7 @@ import { ReplicaChange } from "../../../components/stages/resources/replicaChang
 import { OWNERS_ANNOTATION, WRITTEN_FIELDS } from "../../../components/release/flux/fieldConflicts";
 import { managedBy } from "../../support/fakes/fakeFields";
 import { FakeKube } from "../../support/fakes/fakeKube";
-import { recordResources } from "../../support/recordResources";
+import { recordResources } from "../../support/program/recordResources";
 import {
   configOf,
   raftFixture,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseConfig } from "../../../config";
 import { stepsForConfig } from "../../../components/run/plan";
-import { stepInput } from "../../support/stepInputs";
+import { stepInput } from "../../support/fixtures/stepInputs";
 import { configOf } from "../../support/fixtures/gateFixture";
 
 const SEAL = { seal: { stanza: "seal.hcl" }, keepKeyIn: "key" };

@@ -1,7 +1,7 @@
 import { readdirSync, chownSync, statSync, chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScript";
+import { JobScript } from "../../support/jobScripts/jobScript";
 import { breakAuditPath } from "../../faults/inject/volumes";
 import { needs } from "../../support/needs";
 

@@ -15,7 +15,7 @@ import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "../../../rehearsal/clust
 import { freePort } from "../../../rehearsal/tools/freePort";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { commandsOf } from "../../support/newUser/documentedCommands";
-import { toolsOf } from "../../support/jobScript";
+import { toolsOf } from "../../support/jobScripts/jobScript";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 

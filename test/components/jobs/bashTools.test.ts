@@ -4,8 +4,8 @@ import type { Step } from "../../../components/run/step";
 import { carry } from "../../../components/steps/cutover/carry";
 import { fileCopy } from "../../../components/steps/backup/fileCopy";
 import { setAside } from "../../../components/steps/cutover/setAside";
-import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobScript";
-import { jobsEnd } from "../../support/jobsEnd";
+import { COPYING_BAO, JobScript, toolsOf, type Tools } from "../../support/jobScripts/jobScript";
+import { jobsEnd } from "../../support/fakes/jobsEnd";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { needs } from "../../support/needs";
 

@@ -15,7 +15,7 @@ import {
   STORING_BAO,
   BACKUP,
   type Entries,
-} from "../../support/fakeVolume";
+} from "../../support/jobScripts/fakeVolume";
 import { needs } from "../../support/needs";
 
 const ONE = "logical/m1/_one";

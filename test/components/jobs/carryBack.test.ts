@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
-import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScript";
-import { filesOf, keepStates, putState } from "../../support/killedJob";
+import { CANCELED, COPYING_BAO, df, JobScript } from "../../support/jobScripts/jobScript";
+import { filesOf, keepStates, putState } from "../../support/jobScripts/killedJob";
 import { needs } from "../../support/needs";
 
 const KEEP = ".openbao-raft-migration";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
+import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const NO_BAO = "exit 1";

@@ -10,8 +10,8 @@ import {
   FENCE_FILE,
   GUARD,
   STORING_BAO,
-} from "../../support/fakeVolume";
-import { filesOf } from "../../support/killedJob";
+} from "../../support/jobScripts/fakeVolume";
+import { filesOf } from "../../support/jobScripts/killedJob";
 import { needs } from "../../support/needs";
 
 const WRITE = { "logical/m1/_new": entry("new") };

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { chownSync, chmodSync } from "node:fs";
 import { join } from "node:path";
 import { sameManifestClaim } from "../../../rehearsal/claims/fileStorageClaim";
-import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScript";
+import { JobScript, COPYING_BAO, REAL, df } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 /**

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScript";
+import { JobScript } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 needs("Linux").describe("finalSnapshot.sh", () => {

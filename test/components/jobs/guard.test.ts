@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FENCE, guardJob } from "../../../components/jobs/stepJobs";
-import { COPYING_BAO, JobScript } from "../../support/jobScript";
-import { keepStates, putState } from "../../support/killedJob";
+import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript";
+import { keepStates, putState } from "../../support/jobScripts/killedJob";
 import { needs } from "../../support/needs";
 
 const FILES = guardJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, "raft").files!;

@@ -3,7 +3,7 @@ import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { JobScript, toolsOf } from "../../support/jobScript";
+import { JobScript, toolsOf } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const FRESH = ".openbao-raft-migration/fresh";

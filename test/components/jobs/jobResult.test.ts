@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { runJob } from "../../../components/jobs/nodeJob";
-import { jobPassesDeadline } from "../../support/jobsEnd";
+import { jobPassesDeadline } from "../../support/fakes/jobsEnd";
 import { StepFixture, JOBS, PODS } from "../../support/fixtures/stepContext";
 import { waits } from "../../support/fixtures/workloadObjects";
 

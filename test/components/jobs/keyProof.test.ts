@@ -2,9 +2,9 @@ import { readFileSync, readdirSync, utimesSync } from "node:fs";
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { basename, join } from "node:path";
-import { JobScript, df } from "../../support/jobScript";
+import { JobScript, df } from "../../support/jobScripts/jobScript";
 import { type SealedStore, fileOf, sealedStore } from "../../support/fixtures/sealedStore";
-import { filesOf } from "../../support/killedJob";
+import { filesOf } from "../../support/jobScripts/killedJob";
 import { needs } from "../../support/needs";
 
 needs("Linux").describe("a data volume that is full (hazard F33)", () => {

@@ -12,7 +12,7 @@ import { guardJob } from "../../../components/jobs/stepJobs";
 import type { Step } from "../../../components/run/step";
 import { runWithNext } from "../../../components/steps/runStep";
 import { JOBS, PODS, StepFixture } from "../../support/fixtures/stepContext";
-import { jobsEnd, podOfJob } from "../../support/jobsEnd";
+import { jobsEnd, podOfJob } from "../../support/fakes/jobsEnd";
 import { withSimulatedTime } from "../../support/simulatedTime";
 
 const step: Step = {

@@ -13,8 +13,8 @@ import {
   KEEP_WRITES,
   STORING_BAO,
   type Job,
-} from "../../support/fakeVolume";
-import { REAL } from "../../support/jobScript";
+} from "../../support/jobScripts/fakeVolume";
+import { REAL } from "../../support/jobScripts/jobScript";
 import { refuses } from "../../support/refuses";
 import { needs } from "../../support/needs";
 

@@ -13,8 +13,8 @@ import {
   STORING_BAO,
   TOOLSETS,
   type Job,
-} from "../../support/fakeVolume";
-import { CANCELED } from "../../support/jobScript";
+} from "../../support/jobScripts/fakeVolume";
+import { CANCELED } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const KEY_PROOF: Job = { script: "keyProof.sh", files: { offset: "0" } };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CARRY, entry, FakeVolume } from "../../support/fakeVolume";
+import { CARRY, entry, FakeVolume } from "../../support/jobScripts/fakeVolume";
 import { needs } from "../../support/needs";
 
 needs("Linux").describe("rate limit quotas", () => {

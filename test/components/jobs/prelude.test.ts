@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { guardJob } from "../../../components/jobs/stepJobs";
 import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
-import { COPYING_BAO, JobScript } from "../../support/jobScript";
+import { COPYING_BAO, JobScript } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const KEEP = ".openbao-raft-migration";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readJobScripts } from "../../../components/jobs/jobFiles";
-import { COPYING_BAO, JobScript, REAL } from "../../support/jobScript";
+import { COPYING_BAO, JobScript, REAL } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 import { tempFolder } from "../../support/tempFolder";
 

@@ -6,8 +6,8 @@ import { resetNewStore } from "../../../components/server/emptyStore";
 import type { AnyContext } from "../../../components/run/step";
 import { setAside } from "../../../components/steps/cutover/setAside";
 import { EmptyStoreFixture } from "../../support/fixtures/emptyStoreFixture";
-import { podOfJob } from "../../support/jobsEnd";
-import { JobScript } from "../../support/jobScript";
+import { podOfJob } from "../../support/fakes/jobsEnd";
+import { JobScript } from "../../support/jobScripts/jobScript";
 import { refuses } from "../../support/refuses";
 import { needs } from "../../support/needs";
 

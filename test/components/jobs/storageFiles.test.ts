@@ -27,8 +27,8 @@ import {
   type Entries,
   TOOLSETS,
   type Job,
-} from "../../support/fakeVolume";
-import type { Tools } from "../../support/jobScript";
+} from "../../support/jobScripts/fakeVolume";
+import type { Tools } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const MOUNT = "0d6f4e1a-9c2b-4f3d-8a57-6b1e2c3d4f50";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { OpenBao } from "../../../components/openbao/openBaoClient";
 import { runTrialMigration } from "../../../components/server/trialRun";
 import { JOBS, StepFixture, PODS } from "../../support/fixtures/stepContext";
-import { podOfJob } from "../../support/jobsEnd";
+import { podOfJob } from "../../support/fakes/jobsEnd";
 
 const JOB = "openbao-raft-trial";
 

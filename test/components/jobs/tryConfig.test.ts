@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { JobScript } from "../../support/jobScript";
+import { JobScript } from "../../support/jobScripts/jobScript";
 import { needs } from "../../support/needs";
 
 const FILES = { "config-0.hcl": "", "dry-start.json": "{}" };

@@ -8,7 +8,7 @@ import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { ReplicasStage } from "../../../components/stages/replicasStage";
 import { stepWaitingForValues } from "../../../rehearsal/argoCd/valuesMerger";
 import { externalSource, APPLICATION, application } from "../../support/fixtures/externalFixture";
-import { recordResources, type Recorded } from "../../support/recordResources";
+import { recordResources, type Recorded } from "../../support/program/recordResources";
 import { configOf, NS, STATEFUL_SET, type GateFixture } from "../../support/fixtures/gateFixture";
 
 const EXTERNAL = { delivery: "external" };

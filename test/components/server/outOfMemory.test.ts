@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { compareStep } from "../../../components/steps/inventorySteps";
 import { runPhases } from "../../../components/steps/runStep";
 import type { AnyContext } from "../../../components/run/step";
-import { comparing } from "../../support/comparing";
+import { comparing } from "../../support/fakes/comparing";
 import type { FakeKube } from "../../support/fakes/fakeKube";
 import { intercepted } from "../../support/fakes/fakeOpenBao";
 import { prints } from "../../support/printed";

@@ -5,7 +5,7 @@ import { CutoverStage } from "../../../components/stages/cutoverStage";
 import { readLiveConfig } from "../../../components/stages/liveConfig";
 import { configOf, standaloneFixture } from "../../support/fixtures/gateFixture";
 import { withJournal } from "../../support/fixtures/movedStates";
-import { recordResources } from "../../support/recordResources";
+import { recordResources } from "../../support/program/recordResources";
 
 describe("the Helm values of stage cutover", () => {
   it("include the entry size limit and cache setting that earlier steps of the same run have found necessary (I13, F118)", async () => {

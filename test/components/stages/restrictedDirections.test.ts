@@ -11,7 +11,7 @@ import {
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
 import { LABELS } from "../../support/fixtures/workloadObjects";
-import { gateRow } from "../../support/gateRow";
+import { gateRow } from "../../support/gate/gateRow";
 
 const CILIUM = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const CLUSTER_WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";

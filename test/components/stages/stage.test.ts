@@ -13,7 +13,7 @@ import { HardenStage } from "../../../components/stages/hardenStage";
 import { MigrationStage } from "../../../components/stages/stage";
 import { LandStage } from "../../../components/stages/landStage";
 import { readStepInput, STEP_INPUT } from "../../../components/run/stepInput";
-import { type Recorded, recordResources } from "../../support/recordResources";
+import { type Recorded, recordResources } from "../../support/program/recordResources";
 import { STEP_STACK } from "../../../components/run/stepOutput";
 
 const COMMAND = "command:local:Command";

@@ -9,7 +9,7 @@ import {
 import type { AnyContext } from "../../../components/run/step";
 import { compareCutover } from "../../../components/steps/cutover/compareCutover";
 import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory";
-import { served } from "../../support/comparing";
+import { served } from "../../support/fakes/comparing";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../support/fakes/modelOpenBao";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { printed } from "../../support/printed";

@@ -8,7 +8,7 @@ import { inputOfStep } from "../../../components/steps/inputOfStep";
 import { loadStep } from "../../../components/steps/loadStep";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { StepFixture } from "../../support/fixtures/stepContext";
-import { stepInput, storedInput } from "../../support/stepInputs";
+import { stepInput, storedInput } from "../../support/fixtures/stepInputs";
 
 const { migrate } = MIGRATION_METHODS;
 const STEPS = new Map(

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { planSteps } from "../../../components/run/plan";
 import { EXIT } from "../../../components/steps/runStep";
-import { linkPackages } from "../../support/linkPackages";
+import { linkPackages } from "../../support/checkout/linkPackages";
 import { tempFolder } from "../../support/tempFolder";
 
 const CACHE = "node_modules/.cache/openbao-raft-migration";

@@ -6,7 +6,7 @@ import { compareCutover } from "../../../components/steps/cutover/compareCutover
 import { cutoverInventory } from "../../../components/steps/cutover/cutoverInventory";
 import { compareRestarted } from "../../../components/steps/verify/compareRestarted";
 import { failoverDrill } from "../../../components/steps/verify/failoverDrill";
-import { served } from "../../support/comparing";
+import { served } from "../../support/fakes/comparing";
 import { fakeServer, intercepted, peer } from "../../support/fakes/fakeOpenBao";
 import { ModelOpenBao, modelContent } from "../../support/fakes/modelOpenBao";
 import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";

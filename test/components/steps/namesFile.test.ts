@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { compareStep } from "../../../components/steps/inventorySteps";
 import { runPhases } from "../../../components/steps/runStep";
 import type { AnyContext } from "../../../components/run/step";
-import { comparing } from "../../support/comparing";
+import { comparing } from "../../support/fakes/comparing";
 import type { ModelContent } from "../../support/fakes/modelOpenBao";
 import { tempFolder } from "../../support/tempFolder";
 import { rejection } from "../../support/refuses";

@@ -10,10 +10,10 @@ import { STEP_INPUT } from "../../../components/run/stepInput";
 import type { Stage } from "../../../components/config/configSchema";
 import { type MethodName, MIGRATION_METHODS } from "../../../components/config/migrationMethod";
 import { PLAN } from "../../support/fixtures/evidenceBuilder";
-import { recordResources } from "../../support/recordResources";
+import { recordResources } from "../../support/program/recordResources";
 import { configOf } from "../../support/fixtures/gateFixture";
 import { SECRETS, StepFixture } from "../../support/fixtures/stepContext";
-import type { AnyInput } from "../../support/stepInputs";
+import type { AnyInput } from "../../support/fixtures/stepInputs";
 
 const NS = "openbao";
 

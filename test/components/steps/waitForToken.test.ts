@@ -6,7 +6,7 @@ import { compareCutover } from "../../../components/steps/cutover/compareCutover
 import { unseal } from "../../../components/steps/cutover/unseal";
 import { rollbackCompare } from "../../../components/steps/rollback/rollbackCompare";
 import { runPhases } from "../../../components/steps/runStep";
-import { comparing } from "../../support/comparing";
+import { comparing } from "../../support/fakes/comparing";
 import { intercepted, peer } from "../../support/fakes/fakeOpenBao";
 import { asColleague, WITHOUT_TOKEN } from "../../support/takeOver/colleague";
 import { keyFileWith } from "../../support/fixtures/keyFiles";

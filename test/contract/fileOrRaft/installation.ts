@@ -6,7 +6,7 @@ import { raftConfig } from "../../../components/openbao/config/raftConfig";
 import { podHost, type RaftTuning } from "../../../components/openbao/config/retryJoin";
 import { raftPeers, sealStatus, unseal } from "../../../components/openbao/openBaoStatus";
 import { afterTests } from "../../support/cleanUp";
-import { baoBinary, initialised, RealBao, type Keys } from "../../support/realBao";
+import { baoBinary, initialised, RealBao, type Keys } from "../../support/realServer/realBao";
 import { tempFolder } from "../../support/tempFolder";
 import { ApiClient, waitFor } from "./apiClient";
 

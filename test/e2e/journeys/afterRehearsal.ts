@@ -8,7 +8,7 @@ import { PLATFORM_NAMES, PODS } from "../../../rehearsal/objects/names";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { kubeconfigPath } from "../../../rehearsal/cluster/cluster";
-import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leakWatch";
+import { loudEnv, watchLeaks, type LeakWatch } from "../../support/leaks/leakWatch";
 import { changedNothing } from "../../../rehearsal/pulumi/runStages";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { installSource, removeSource } from "../../../rehearsal/source/install";
@@ -19,8 +19,8 @@ import {
   type RunningHelmController,
 } from "../../../rehearsal/standins/helmController/start";
 import { toolPath } from "../../../rehearsal/tools/tools";
-import { reportOf, type RehearsedRun } from "../../support/rehearsedRun";
-import { missingContent, restartDeeds, restartServers } from "../../support/restartServers";
+import { reportOf, type RehearsedRun } from "../../support/onCluster/rehearsedRun";
+import { missingContent, restartDeeds, restartServers } from "../../support/onCluster/restartServers";
 
 /** With this config, a stack uses the evidence of the rehearsal's stack dev. */
 const DEV = { rehearsal: { stack: "organization/openbao-migration/dev" } };

@@ -27,7 +27,7 @@ import { APPLICATIONS } from "../../../rehearsal/objects/gitOps";
 import { SOURCE_NAMESPACE } from "../../../rehearsal/objects/namespaces";
 import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
-import { ArgoCdUser } from "../../support/argoCdUser";
+import { ArgoCdUser } from "../../support/onCluster/argoCdUser";
 
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
 

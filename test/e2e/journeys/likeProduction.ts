@@ -18,10 +18,14 @@ import type { RunReport } from "../../../rehearsal/report/runReport";
 import { SOURCE_NAMESPACES } from "../../../rehearsal/source/install";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { laptopUser, type User } from "../../support/laptopUser";
-import { fluxProduction, removeProduction, type ProductionServer } from "../../support/productionServer";
+import { laptopUser, type User } from "../../support/newUser/laptopUser";
+import {
+  fluxProduction,
+  removeProduction,
+  type ProductionServer,
+} from "../../support/onCluster/productionServer";
 import { LIGHT_LOAD } from "../../../rehearsal/load/clientLoad";
-import { assertEveryClaimHolds } from "../../support/rehearsedRun";
+import { assertEveryClaimHolds } from "../../support/onCluster/rehearsedRun";
 
 const COLLECTIONS = [
   ...["secrets", "configmaps", "pods", "services", "events"].map((plural) => ["/api/v1", plural]),

@@ -23,7 +23,11 @@ import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
 import { commandsOf } from "../../support/newUser/documentedCommands";
-import { BESIDE_THE_REHEARSAL, fillWithKeySecret, removeProduction } from "../../support/productionServer";
+import {
+  BESIDE_THE_REHEARSAL,
+  fillWithKeySecret,
+  removeProduction,
+} from "../../support/onCluster/productionServer";
 
 const WAIT_SECONDS = 300;
 const PAGE = "lost-quorum.md";

@@ -9,7 +9,7 @@ import { PulumiStack, type PulumiRun } from "../../../rehearsal/pulumi/pulumiSta
 import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { MOUNT, NOTE, PLUGIN, PluginInstallation } from "../../support/pluginInstallation";
+import { MOUNT, NOTE, PLUGIN, PluginInstallation } from "../../support/onCluster/pluginInstallation";
 
 export function copiedPlugin(): void {
   const runDir = cacheDir("runs", `plugin-${Date.now()}`);

@@ -10,7 +10,7 @@ import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { removeProduction } from "../../support/productionServer";
+import { removeProduction } from "../../support/onCluster/productionServer";
 import { Installation } from "../../support/sharedBase/installation";
 import { overlayApplier, type OverlayApplier } from "../../support/sharedBase/overlayApplier";
 import { BASE_RELEASE, patchOf, SharedRepository } from "../../support/sharedBase/sharedRepository";

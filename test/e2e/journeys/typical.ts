@@ -12,8 +12,8 @@ import { isSynced, refresh, SERVER_APPLICATION, SYNC_POLICY } from "../../../reh
 import { kubeconfigPath } from "../../../rehearsal/cluster/layout";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
 import { atTerminal, type TerminalRun } from "../../support/newUser/atTerminal";
-import { laptopUser, type User } from "../../support/laptopUser";
-import { ENTRIES } from "../../support/productionServer";
+import { laptopUser, type User } from "../../support/newUser/laptopUser";
+import { ENTRIES } from "../../support/onCluster/productionServer";
 import { PASSWORD, TypicalInstallation } from "../../support/newUser/typicalInstallation";
 import { openBaoInPod } from "../../../rehearsal/cluster/servers";
 

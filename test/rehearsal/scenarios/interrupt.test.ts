@@ -7,7 +7,7 @@ import { INTERRUPTED } from "../../../components/cli/terminal";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { whatIsLeft } from "../../../rehearsal/scenarios/interrupt";
 import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
-import { bundledScript } from "../../support/bundledScript";
+import { bundledScript } from "../../support/program/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 

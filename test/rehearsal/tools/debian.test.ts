@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { installPackages } from "../../../rehearsal/tools/debian";
 import { ensureTools } from "../../../rehearsal/tools/tools";
-import { bundledScript } from "../../support/bundledScript";
+import { bundledScript } from "../../support/program/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
 
 // A fake apt-get. It records whether daemons were forbidden, and hangs in "install" while the file "hold"

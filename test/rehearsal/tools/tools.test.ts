@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { holderOf, isAlive } from "../../../rehearsal/tools/lock";
 import { ensureTools, toolPath } from "../../../rehearsal/tools/tools";
-import { bundledScript } from "../../support/bundledScript";
+import { bundledScript } from "../../support/program/bundledScript";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 

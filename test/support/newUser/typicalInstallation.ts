@@ -20,7 +20,7 @@ import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformC
 import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
 import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
-import { fill, removeProduction } from "../productionServer";
+import { fill, removeProduction } from "../onCluster/productionServer";
 import { tempFolder } from "../tempFolder";
 
 export const PASSWORD = "plum-in-the-shop";

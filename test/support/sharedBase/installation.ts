@@ -17,7 +17,7 @@ import { collectionOf } from "../../../rehearsal/objects/namespaces";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { secret } from "../../../rehearsal/source/sourceSecrets";
 import { isReady, type Pod } from "../../../rehearsal/source/sourceServer";
-import { ENTRIES, fillWithKeySecret } from "../productionServer";
+import { ENTRIES, fillWithKeySecret } from "../onCluster/productionServer";
 import type { OverlayApplier } from "./overlayApplier";
 import type { Overlay } from "./sharedRepository";
 

@@ -9,7 +9,7 @@ import { MAIN, publish, squashMerge } from "../../../rehearsal/flux/reviewedRepo
 import { gitAs } from "../../../rehearsal/source/platformCheckout";
 import { platformObjects, PLATFORM_TREE } from "../../../rehearsal/source/platformFiles";
 import { toolPath } from "../../../rehearsal/tools/tools";
-import { BESIDE_THE_REHEARSAL } from "../productionServer";
+import { BESIDE_THE_REHEARSAL } from "../onCluster/productionServer";
 
 export const BASE_RELEASE = "base/helm-release.yaml";
 const VALUES = ["spec", "values"];

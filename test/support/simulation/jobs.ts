@@ -5,7 +5,7 @@ import type { FakeKube } from "../fakes/fakeKube";
 import { UNSEAL_KEY } from "../fixtures/gateFixture";
 import { sealedStore } from "../fixtures/sealedStore";
 import { JOBS, PODS } from "../fixtures/stepContext";
-import { podOfJob } from "../jobsEnd";
+import { podOfJob } from "../fakes/jobsEnd";
 import type { Servers } from "./servers";
 import type { ScriptResult, Volume } from "./volume";
 

@@ -33,13 +33,13 @@ import { inputOfStep } from "../../../components/steps/inputOfStep";
 import { loadStep } from "../../../components/steps/loadStep";
 import { runWithNext } from "../../../components/steps/runStep";
 import { configOf, NS, POLICIES, RELEASE } from "../fixtures/gateFixture";
-import { previewProgram } from "../previewError";
+import { previewProgram } from "../program/previewError";
 import { PLACE, printed } from "../printed";
-import type { Recorded } from "../recordResources";
+import type { Recorded } from "../program/recordResources";
 import { finishedPodsOnClaims } from "../../../rehearsal/cluster/finishedPods";
 import { FaultyProcess, type Fault } from "./faultyProcess";
 import type { SimulatedCluster } from "./simulatedCluster";
-import type { AnyInput } from "../stepInputs";
+import type { AnyInput } from "../fixtures/stepInputs";
 
 /** Pulumi's SDK takes longer to declare the resources than the steps take to run, so equal previews share them. */
 const declared = new Map<string, Recorded[]>();

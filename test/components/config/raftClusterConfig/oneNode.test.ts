@@ -7,7 +7,7 @@ import { stepsForConfig } from "../../../../components/run/plan";
 import { alertRules } from "../../../../components/stages/resources/alertRules";
 import { ReplicasStage } from "../../../../components/stages/replicasStage";
 import { soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { recordResources } from "../../../support/recordResources";
+import { recordResources } from "../../../support/program/recordResources";
 import {
   configOf,
   JOURNAL,

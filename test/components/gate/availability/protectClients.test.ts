@@ -6,7 +6,7 @@ import {
   STATEFUL_SET,
   withServices,
 } from "../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow";
 
 const withProbe = (probe?: object | null) => withServices(standaloneFixture(), true, probe);
 

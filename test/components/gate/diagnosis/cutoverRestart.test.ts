@@ -9,7 +9,7 @@ import {
   UNWATCHED,
   unwatchedCutover,
 } from "../../../support/fixtures/cutover/unwatchedCutover";
-import { gateRow } from "../../../support/gateRow";
+import { gateRow } from "../../../support/gate/gateRow";
 
 async function statusIn(fixture: GateFixture) {
   const status = await readStatus(configOf(), fixture.access, "prod");

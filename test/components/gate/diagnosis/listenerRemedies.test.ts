@@ -4,7 +4,7 @@ import { UnexpectedReply } from "../../../../components/openbao/openBaoStatus";
 import { LoopbackDenied } from "../../../../components/openbao/podListeners";
 import { NS, RELEASE, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
 import { rendered, silent } from "../../../support/fixtures/sickServers";
-import { gateFindings, gateRow } from "../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow";
 
 const POD = `${NS}/pods/openbao-0`;
 const CONFIG_MAP = `${NS}/configmaps/openbao-config`;

@@ -14,7 +14,7 @@ import {
   restarts,
   unsafeRestarts,
   unusableParts,
-} from "../../../support/adviceOracle";
+} from "../../../support/gate/adviceOracle";
 import { helmChild } from "../../../support/fakes/helmChild";
 import {
   hazardOf,
@@ -24,7 +24,7 @@ import {
   type Scenario,
   type World,
 } from "../../../support/fixtures/generatedWorld";
-import { previewError } from "../../../support/previewError";
+import { previewError } from "../../../support/program/previewError";
 import { propertyRuns } from "../../../support/propertyRuns";
 
 const RUNS = 400;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { cpSync, existsSync, readFileSync, rmSync, utimesSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 const KEEP = ".openbao-raft-migration";

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 /**

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { JobScript, COPYING_BAO, REAL, df } from "../../../support/jobScript";
+import { JobScript, COPYING_BAO, REAL, df } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 const INCOMING = ".openbao-raft-migration/incoming";

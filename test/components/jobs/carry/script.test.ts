@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { FENCE } from "../../../../components/jobs/stepJobs";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../../../components/run/entrySize";
-import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScript";
+import { CANCELED, COPYING_BAO, JobScript, REAL } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 /** Waits until the file storage is hashed. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 const WHOLE = '{"Value":"b25l"}\n';

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { COPYING_BAO, JobScript } from "../../../support/jobScript";
+import { COPYING_BAO, JobScript } from "../../../support/jobScripts/jobScript";
 import { needs } from "../../../support/needs";
 
 const KEEP = ".openbao-raft-migration";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { removeJob, runJob } from "../../../../components/jobs/nodeJob";
-import { podOfJob } from "../../../support/jobsEnd";
+import { podOfJob } from "../../../support/fakes/jobsEnd";
 import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
 import { prints } from "../../../support/printed";
 

@@ -4,7 +4,7 @@ import type { V1Job, V1Secret, V1StatefulSet } from "@kubernetes/client-node";
 import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { buildJob, startJob } from "../../../../components/jobs/nodeJob";
 import { carryJob, fileCopyJob, finalSnapshotJob, trialJob } from "../../../../components/jobs/stepJobs";
-import { storedInput } from "../../../support/stepInputs";
+import { storedInput } from "../../../support/fixtures/stepInputs";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { configOf } from "../../../support/fixtures/gateFixture";
 import { StepFixture, POD, STATEFUL_SET } from "../../../support/fixtures/stepContext";

@@ -9,7 +9,7 @@ import { FakeKube } from "../../../support/fakes/fakeKube";
 import { NS, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { statefulSet } from "../../../support/fixtures/workloadObjects";
-import { gateFindings, gateRow } from "../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../support/gate/gateRow";
 
 const ALL = ["requests.cpu", "requests.memory", "limits.cpu", "limits.memory"];
 const SERVER = { requests: { cpu: "1", memory: "1Gi" }, limits: { cpu: "2", memory: "1Gi" } };

@@ -7,7 +7,7 @@ import { networkProbe } from "../../../../components/steps/network/networkProbe"
 import { runPhases } from "../../../../components/steps/runStep";
 import { JOBS, pausedOnRaft, PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 import { node, statefulSet, waits } from "../../../support/fixtures/workloadObjects";
-import { jobPassesDeadline } from "../../../support/jobsEnd";
+import { jobPassesDeadline } from "../../../support/fakes/jobsEnd";
 import { prints } from "../../../support/printed";
 
 const JOB = { name: "openbao-raft-carry", script: "carry.sh", timeoutSeconds: 3600 };

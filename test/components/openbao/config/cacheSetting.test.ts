@@ -6,7 +6,7 @@ import { raftConfig } from "../../../../components/openbao/config/raftConfig";
 import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../support/stepInputs";
+import { stepInput } from "../../../support/fixtures/stepInputs";
 import { withSecondFile } from "../../gate/checks/planted/clientHazards";
 import { server } from "../../gate/checks/planted/hazardParts";
 import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/gateFixture";

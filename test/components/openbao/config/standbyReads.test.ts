@@ -11,7 +11,7 @@ import {
 import { haRaftConfig } from "../../../../components/openbao/config/targetValues";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 import { raftTarget } from "../../../../components/release/values/raftTarget";
-import { stepInput } from "../../../support/stepInputs";
+import { stepInput } from "../../../support/fixtures/stepInputs";
 import { withSecondFile } from "../../gate/checks/planted/clientHazards";
 import { server } from "../../gate/checks/planted/hazardParts";
 import {

@@ -12,7 +12,7 @@ import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
 import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { KEY_SECRET, STEP_KEY, StepFixture } from "../../../support/fixtures/stepContext";
-import { provesKeys } from "../../../support/keyProofJobs";
+import { provesKeys } from "../../../support/fakes/keyProofJobs";
 import { refuses } from "../../../support/refuses";
 import { reveal } from "../../../../components/openbao/keys/concealed";
 

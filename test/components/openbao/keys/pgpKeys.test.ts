@@ -4,7 +4,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { readPgpKeys } from "../../../../components/openbao/keys/pgpKeys";
 import { pgpFile } from "../../../../components/openbao/keys/pgpPackets";
-import { PGP } from "../../../support/pgp";
+import { PGP } from "../../../support/fixtures/pgp";
 import { tempFolder } from "../../../support/tempFolder";
 import { propertyRuns } from "../../../support/propertyRuns";
 

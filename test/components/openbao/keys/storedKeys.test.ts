@@ -16,7 +16,7 @@ import {
 } from "../../../../components/openbao/keys/keySecretWriter";
 import { readTokenFile } from "../../../../components/openbao/keys/tokenFile";
 import { FakeKube } from "../../../support/fakes/fakeKube";
-import { gateFindings } from "../../../support/gateRow";
+import { gateFindings } from "../../../support/gate/gateRow";
 import { hexOf, initOutputs, KEY, SHARES } from "../../../support/fixtures/initOutputs";
 import { ROOT_TOKEN, SECRET, standaloneFixture } from "../../../support/fixtures/gateFixture";
 import { tempFolder } from "../../../support/tempFolder";

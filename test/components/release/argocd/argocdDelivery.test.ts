@@ -34,7 +34,7 @@ import { ArgocdFixture, RAFT_LAYER } from "../../../support/fixtures/argocdFixtu
 import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
-import { recordingPermissions } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/gate/usedPermissions";
 
 const PAUSE_SECRET = pauseSecretPath("openbao");
 const SPEC = helmApplication().spec;

@@ -19,8 +19,8 @@ import { rollbackAskValues } from "../../../../components/steps/rollback/rollbac
 import { APPLICATION, application, ExternalFixture } from "../../../support/fixtures/externalFixture";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { copyingPods } from "../../../support/fakes/copyingPods";
-import { recordingPermissions } from "../../../support/usedPermissions";
-import { jobsMade } from "../../../support/jobsEnd";
+import { recordingPermissions } from "../../../support/gate/usedPermissions";
+import { jobsMade } from "../../../support/fakes/jobsEnd";
 import { ARGO_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 import { simulateTime } from "../../../support/simulatedTime";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { installedName } from "../../../../components/release/flux/installedName";
-import { gateRow } from "../../../support/gateRow";
+import { gateRow } from "../../../support/gate/gateRow";
 import { RELEASE, standaloneFixture, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 
 describe("the StatefulSet that a HelmRelease installs", () => {

@@ -24,7 +24,7 @@ import { OWNER, ownedRelease } from "../../../support/fixtures/ownedRelease";
 import { forAnswer, LONG, stepOf } from "../../../support/fixtures/pausedFixture";
 import { RELEASE, StepFixture } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses } from "../../../support/refuses";
-import { recordingPermissions } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/gate/usedPermissions";
 import { underLease } from "../../../../components/access/underLease";
 
 const KUSTOMIZE_RECONCILE = "kustomize.toolkit.fluxcd.io/reconcile";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { valueOr } from "../../../../components/gate/read/observed";
-import { gateRow } from "../../../support/gateRow";
+import { gateRow } from "../../../support/gate/gateRow";
 import { configOf, helmFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
 
 const ADMISSION = "admissionregistration.k8s.io";

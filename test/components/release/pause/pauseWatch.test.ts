@@ -20,7 +20,7 @@ import {
   resumeAs,
   stepOf,
 } from "../../../support/fixtures/pausedFixture";
-import { recordingPermissions } from "../../../support/usedPermissions";
+import { recordingPermissions } from "../../../support/gate/usedPermissions";
 import { refuses } from "../../../support/refuses";
 import { managedBy } from "../../../support/fakes/fakeFields";
 import { HelmFixture } from "../../../support/fixtures/helmFixture";

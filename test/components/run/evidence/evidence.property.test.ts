@@ -11,7 +11,7 @@ import { runGate } from "../../../../components/gate/gate";
 import { formatReport } from "../../../../components/gate/report";
 import { parseStageArguments } from "../../../../components/cli/stage/stageArguments";
 import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
-import { storedInput } from "../../../support/stepInputs";
+import { storedInput } from "../../../support/fixtures/stepInputs";
 import { readStepInput, STEP_INPUT } from "../../../../components/run/stepInput";
 import { propertyRuns } from "../../../support/propertyRuns";
 import { evidence } from "../../../support/fixtures/evidenceBuilder";

@@ -3,7 +3,7 @@ import { parseConfig } from "../../../../config";
 import { optionalPermissions } from "../../../../components/gate/permissions/optionalPermissions";
 import { permissionName } from "../../../../components/cluster/permission";
 import { planSteps, stepsForConfig } from "../../../../components/run/plan";
-import { stepInput } from "../../../support/stepInputs";
+import { stepInput } from "../../../support/fixtures/stepInputs";
 import { FakeKube } from "../../../support/fakes/fakeKube";
 import { RESEED } from "../../../support/fixtures/carryFixtures";
 import { configOf } from "../../../support/fixtures/gateFixture";

@@ -14,7 +14,7 @@ import { asColleague } from "../../../support/takeOver/colleague";
 import { keyFileWith } from "../../../support/fixtures/keyFiles";
 import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { sealedStore } from "../../../support/fixtures/sealedStore";
-import { provesKeys } from "../../../support/keyProofJobs";
+import { provesKeys } from "../../../support/fakes/keyProofJobs";
 import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";

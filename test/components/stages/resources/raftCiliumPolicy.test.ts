@@ -7,7 +7,7 @@ import { configOf } from "../../../support/fixtures/gateFixture";
 import { RaftCiliumPolicy } from "../../../../components/stages/resources/raftCiliumPolicy";
 import { RaftNetworkPolicy } from "../../../../components/stages/resources/raftNetworkPolicy";
 import { standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
-import { recordResources, clusterObjects } from "../../../support/recordResources";
+import { recordResources, clusterObjects } from "../../../support/program/recordResources";
 
 const CNP = "/apis/cilium.io/v2/namespaces/openbao/ciliumnetworkpolicies";
 const WIDE = "/apis/cilium.io/v2/ciliumclusterwidenetworkpolicies";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import type { V1Job, V1StatefulSet } from "@kubernetes/client-node";
 import { fileCopy } from "../../../../components/steps/backup/fileCopy";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
-import { fileOfJob, jobsEnd } from "../../../support/jobsEnd";
+import { fileOfJob, jobsEnd } from "../../../support/fakes/jobsEnd";
 import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 import { notDone } from "../../../support/refuses";
 

@@ -9,7 +9,7 @@ import { inventoryKey, saveInventory } from "../../../../components/openbao/inve
 import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import type { AnyContext, Refused } from "../../../../components/run/step";
 import { trial } from "../../../../components/steps/backup/trial";
-import { served } from "../../../support/comparing";
+import { served } from "../../../support/fakes/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { trialJobs } from "../../../support/fakes/trialJobs";

@@ -19,7 +19,7 @@ import {
 import { obeyed } from "../../../support/fixtures/obeyedFixture";
 import { annotated, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { fixtures } from "../../../support/fixtures/stepFixtures";
-import { guardOf, jobsEndInTurn } from "../../../support/jobsEnd";
+import { guardOf, jobsEndInTurn } from "../../../support/fakes/jobsEnd";
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
 

@@ -11,7 +11,7 @@ import {
   application,
   appliesWhenAsked,
 } from "../../../support/fixtures/externalFixture";
-import { jobsMade, guardOf } from "../../../support/jobsEnd";
+import { jobsMade, guardOf } from "../../../support/fakes/jobsEnd";
 import { prints } from "../../../support/printed";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
 import { simulateTime } from "../../../support/simulatedTime";

@@ -6,7 +6,7 @@ import { fileCopy } from "../../../../components/steps/backup/fileCopy";
 import { migrateConfigs } from "../../../../components/jobs/migrateConfigs";
 import { refusesToAct, notDone } from "../../../support/refuses";
 import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { prints } from "../../../support/printed";
 
 const running = () => new StepFixture("file-copy");

@@ -7,7 +7,7 @@ import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { KubeError } from "../../../../components/cluster/kubeClient";
 import { StepFixture, RAFT_VALUES, RELEASE, pausedOnRaft } from "../../../support/fixtures/stepContext";
 import { refusesToAct } from "../../../support/refuses";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { carried, scalings } from "../../../support/fixtures/stepFixtures";
 import { prints } from "../../../support/printed";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";

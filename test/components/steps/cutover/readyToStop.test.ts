@@ -7,7 +7,7 @@ import type { KubeObject } from "../../../../components/cluster/kubeObject";
 import { keyFacts } from "../../../../components/server/snapshotFile";
 import { stop } from "../../../../components/steps/cutover/stop";
 import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../support/tempFolder";
 import { printed } from "../../../support/printed";

@@ -5,7 +5,7 @@ import { carry } from "../../../../components/steps/cutover/carry";
 import { flip } from "../../../../components/steps/cutover/flip";
 import { readServerState } from "../../../../components/server/serverState";
 import { JOBS, RAFT_VALUES, StepFixture, STATEFUL_SET } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { carried } from "../../../support/fixtures/stepFixtures";
 import { prints } from "../../../support/printed";
 

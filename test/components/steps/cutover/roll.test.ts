@@ -10,7 +10,7 @@ import {
   POD,
   pausedOnRaft,
 } from "../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { scalings } from "../../../support/fixtures/stepFixtures";
 

@@ -3,7 +3,7 @@ import { setAside } from "../../../../components/steps/cutover/setAside";
 import { StepFixture, pausedOnRaft } from "../../../support/fixtures/stepContext";
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { runPhases } from "../../../../components/steps/runStep";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 
 describe("step set-aside refuses before it writes anything", () => {
   it("if the server is still running on the old store (F22)", () =>

@@ -5,7 +5,7 @@ import { expectedRendering, raftTarget } from "../../../../components/release/va
 import { planConfigTrial } from "../../../../components/server/configTrial";
 import { refuseUntriedConfig } from "../../../../components/steps/cutover/triedConfig";
 import { JOBS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
-import { jobsEnd, jobsMade } from "../../../support/jobsEnd";
+import { jobsEnd, jobsMade } from "../../../support/fakes/jobsEnd";
 
 const HCL =
   '\nui = true\n\nlistener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/openbao/data"\n}\n\n';

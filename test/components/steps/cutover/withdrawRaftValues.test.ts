@@ -8,7 +8,7 @@ import { stop } from "../../../../components/steps/cutover/stop";
 import { withdrawAfter } from "../../../../components/steps/cutover/withdrawRaftValues";
 import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
 import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
-import { guardOf } from "../../../support/jobsEnd";
+import { guardOf } from "../../../support/fakes/jobsEnd";
 import { runPhases } from "../../../../components/steps/runStep";
 import { ExternalFixture } from "../../../support/fixtures/externalFixture";
 import { obeyed } from "../../../support/fixtures/obeyedFixture";

@@ -10,7 +10,7 @@ import {
   withData,
 } from "../../../support/fixtures/hardenFixture";
 import { SHARES } from "../../../support/fixtures/initOutputs";
-import { PGP } from "../../../support/pgp";
+import { PGP } from "../../../support/fixtures/pgp";
 import { refuses } from "../../../support/refuses";
 import { tempFolder } from "../../../support/tempFolder";
 

@@ -3,7 +3,7 @@ import type { OpenBaoReply } from "../../../../components/openbao/openBaoClient"
 import { compareStep } from "../../../../components/steps/inventorySteps";
 import { runPhases } from "../../../../components/steps/runStep";
 import type { AnyContext } from "../../../../components/run/step";
-import { comparing } from "../../../support/comparing";
+import { comparing } from "../../../support/fakes/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
 /** What a node answers that leads no longer, where it knows who does. */

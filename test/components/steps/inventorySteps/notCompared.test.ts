@@ -6,7 +6,7 @@ import { compareStep, inventoryStep } from "../../../../components/steps/invento
 import { runPhases } from "../../../../components/steps/runStep";
 import type { AnyContext } from "../../../../components/run/step";
 import { compareCutover } from "../../../../components/steps/cutover/compareCutover";
-import { comparing } from "../../../support/comparing";
+import { comparing } from "../../../support/fakes/comparing";
 import type { ModelContent } from "../../../support/fakes/modelOpenBao";
 import { refuses } from "../../../support/refuses";
 

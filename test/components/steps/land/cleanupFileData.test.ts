@@ -4,7 +4,7 @@ import { JOBS, type StepFixture } from "../../../support/fixtures/stepContext";
 import { moved } from "../../../support/fixtures/rollbackFixture";
 import { findsDone, notDone, refusesToAct } from "../../../support/refuses";
 import { fakeServer, peer } from "../../../support/fakes/fakeOpenBao";
-import { claimsOfJobs, jobsEnd } from "../../../support/jobsEnd";
+import { claimsOfJobs, jobsEnd } from "../../../support/fakes/jobsEnd";
 
 describe("cleanup is refused (hazard F38)", () => {
   const named = (fixture: StepFixture, fileData?: string): StepFixture => {

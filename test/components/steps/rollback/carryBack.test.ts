@@ -5,7 +5,7 @@ import { rollbackSwap } from "../../../../components/steps/rollback/rollbackSwap
 import { runPhases } from "../../../../components/steps/runStep";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
 import { JOBS, SCALE, type StepFixture } from "../../../support/fixtures/stepContext";
-import { fileOfJob, jobsEnd, jobsEndInTurn } from "../../../support/jobsEnd";
+import { fileOfJob, jobsEnd, jobsEndInTurn } from "../../../support/fakes/jobsEnd";
 import { refuses } from "../../../support/refuses";
 import { commandsOf } from "../../../../components/config/remedy";
 import { rollback } from "../../../../components/config/commands";

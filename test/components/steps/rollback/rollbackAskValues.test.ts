@@ -9,7 +9,7 @@ import {
   ExternalFixture,
   appliesWhenAsked,
 } from "../../../support/fixtures/externalFixture";
-import { guardOf } from "../../../support/jobsEnd";
+import { guardOf } from "../../../support/fakes/jobsEnd";
 
 describe("step rollback-ask-values, when another tool applies the chart", () => {
   it("waits for the old Helm values before anything is stopped, and fences the old file storage meanwhile (F40)", async () => {

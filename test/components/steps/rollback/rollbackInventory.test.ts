@@ -3,7 +3,7 @@ import { mock } from "node:test";
 import { rollbackInventory } from "../../../../components/steps/rollback/rollbackInventory";
 import { runPhases } from "../../../../components/steps/runStep";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
-import { comparing } from "../../../support/comparing";
+import { comparing } from "../../../support/fakes/comparing";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 
 describe("step rollback-inventory", () => {

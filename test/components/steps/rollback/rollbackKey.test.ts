@@ -4,7 +4,7 @@ import type { AnyContext } from "../../../../components/run/step";
 import { rollbackState } from "../../../../components/run/rollbackState";
 import { rollbackKey } from "../../../../components/steps/rollback/rollbackKey";
 import { KEY_SECRET, StepFixture } from "../../../support/fixtures/stepContext";
-import { provesKeys } from "../../../support/keyProofJobs";
+import { provesKeys } from "../../../support/fakes/keyProofJobs";
 import { moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { sealedStore } from "../../../support/fixtures/sealedStore";
 import { rejection } from "../../../support/refuses";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { rollbackSetAside } from "../../../../components/steps/rollback/rollbackSetAside";
 import { StepFixture } from "../../../support/fixtures/stepContext";
-import { jobsEnd, claimsOfJobs } from "../../../support/jobsEnd";
+import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd";
 import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { findsDone, refusesToAct } from "../../../support/refuses";
 

@@ -6,7 +6,7 @@ import { rollbackSetAside } from "../../../../components/steps/rollback/rollback
 import { PODS, STATEFUL_SET, POD } from "../../../support/fixtures/stepContext";
 import { moved, CLAIM, threeNodes } from "../../../support/fixtures/rollbackFixture";
 import { refusesToAct } from "../../../support/refuses";
-import { jobsEnd } from "../../../support/jobsEnd";
+import { jobsEnd } from "../../../support/fakes/jobsEnd";
 import { printed, prints } from "../../../support/printed";
 
 describe("a rollback after a Kubernetes node has failed", () => {

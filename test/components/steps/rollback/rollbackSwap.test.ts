@@ -4,7 +4,7 @@ import { otherModeRefusal, rollbackState } from "../../../../components/run/roll
 import { refuses, refusesToAct } from "../../../support/refuses";
 import { moved, noServer } from "../../../support/fixtures/rollbackFixture";
 import { JOBS } from "../../../support/fixtures/stepContext";
-import { jobsEnd, claimsOfJobs } from "../../../support/jobsEnd";
+import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd";
 
 describe("step rollback-swap", () => {
   it("moves no file while a pod exists or may start (hazard F22)", async () => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { compareVerify } from "../../../../components/steps/verify/compareVerify";
-import { comparing } from "../../../support/comparing";
+import { comparing } from "../../../support/fakes/comparing";
 
 describe("step compare-verify after a verified copy", () => {
   async function carried() {

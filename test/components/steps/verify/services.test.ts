@@ -8,7 +8,7 @@ import { StepFixture, JOBS } from "../../../support/fixtures/stepContext";
 import { statefulSet } from "../../../support/fixtures/workloadObjects";
 import { STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { fakeServer, intercepted } from "../../../support/fakes/fakeOpenBao";
-import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/jobsEnd";
+import { jobPassesDeadline, podOfJob, fileOfJob } from "../../../support/fakes/jobsEnd";
 import { logTo } from "../../../support/printed";
 
 const LOG = "audit.log";

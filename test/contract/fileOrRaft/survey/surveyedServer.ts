@@ -9,10 +9,17 @@ import type { RunningTestServer } from "../../../../components/server/testServer
 import { streamSnapshotToCopy } from "../../../../components/server/rollbackTrialRun";
 import { freePort } from "../../../../rehearsal/tools/freePort";
 import { StepFixture } from "../../../support/fixtures/stepContext";
-import { JobScript } from "../../../support/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../../../support/realBao";
+import { JobScript } from "../../../support/jobScripts/jobScript";
+import {
+  baoBinary,
+  FILE_STORAGE,
+  initialised,
+  PLAIN,
+  RealBao,
+  type Keys,
+} from "../../../support/realServer/realBao";
 import { tempFolder } from "../../../support/tempFolder";
-import { runTrial, type TrialOptions } from "../../../support/trialScript";
+import { runTrial, type TrialOptions } from "../../../support/jobScripts/trialScript";
 import { ApiClient } from "../apiClient";
 import { PLUGIN } from "./fillSystem";
 

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { NS, SECRET, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import {
   addBackup,

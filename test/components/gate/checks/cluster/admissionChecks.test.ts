@@ -10,7 +10,7 @@ import { withImageUser } from "../../../../../components/jobs/podSecurity";
 import { probePods } from "../../../../../components/jobs/probePods";
 import { fileCopy } from "../../../../../components/steps/backup/fileCopy";
 import { refuse } from "../planted/admissionHazards";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 import {
   configOf,
   journalled,

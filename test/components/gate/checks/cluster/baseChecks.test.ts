@@ -3,7 +3,7 @@ import { likelyDelivery, readDelivery } from "../../../../../components/release/
 import { helmFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import { NAME } from "../../../../support/fixtures/helmFixture";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
-import { gateFindings } from "../../../../support/gateRow";
+import { gateFindings } from "../../../../support/gate/gateRow";
 
 const HELM = { delivery: "helm" };
 const rollbacks = (findings: string): string[] | null => findings.match(/(?<=rollback openbao )\d+/g);

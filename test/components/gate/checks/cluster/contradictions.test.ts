@@ -8,7 +8,7 @@ import {
   UNTIL_UNSEAL,
   withJournal,
 } from "../../../../support/fixtures/movedStates";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 const NONE = { carry: "none", snapshot: { file: "raft.snap" } };
 

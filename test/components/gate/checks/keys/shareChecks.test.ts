@@ -4,7 +4,7 @@ import { parseConfig } from "../../../../../components/config/readConfig";
 import { planPartsOf } from "../../../../../components/gate/derived/planParts";
 import { formatReport } from "../../../../../components/gate/report";
 import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
-import { stepInput } from "../../../../support/stepInputs";
+import { stepInput } from "../../../../support/fixtures/stepInputs";
 import { keySecretVersion } from "../../../../../components/stages/backupStage";
 import {
   configOf,

@@ -4,7 +4,7 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
-import { gateFindings } from "../../../../support/gateRow";
+import { gateFindings } from "../../../../support/gate/gateRow";
 import { onOwnVolume } from "../../../../support/fixtures/storeFixtures";
 
 function withRevokedToken(fixture: GateFixture, version = "2.4.0"): GateFixture {

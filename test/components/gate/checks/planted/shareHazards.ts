@@ -1,6 +1,6 @@
 import { UNSEAL_KEY } from "../../../../support/fixtures/gateFixture";
 import { keyFileWith } from "../../../../support/fixtures/keyFiles";
-import { PGP } from "../../../../support/pgp";
+import { PGP } from "../../../../support/fixtures/pgp";
 import type { PlantedHazard } from "./plantedHazard";
 
 const shares = { pgpKeys: [PGP.alice, PGP.bob], needed: 2, file: "key-shares.txt" };

@@ -8,7 +8,7 @@ import {
   standaloneFixture,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 
 const SERVERS = { matchLabels: { component: "server" } };
 const DNS_PODS = { matchLabels: { "k8s:io.kubernetes.pod.namespace": "kube-system", "k8s-app": "kube-dns" } };

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { vpa, VPAS } from "../planted/evictionHazards";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 import {
   raftFixture,
   standaloneFixture,

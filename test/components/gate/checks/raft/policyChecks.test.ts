@@ -8,7 +8,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { template } from "../planted/hazardParts";
 
 const SLICE = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";

@@ -8,7 +8,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 
 const change = (pod: number, values: object) => (fixture: GateFixture) =>
   Object.assign(fixture.servers[`openbao-${pod}`]!, values);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks";
 import { askedSource, RAFT, withRaftValues } from "../../../../support/fixtures/externalFixture";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import {
   configOf,
   NS,

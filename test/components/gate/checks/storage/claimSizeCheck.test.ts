@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { unwatchedCutover } from "../../../../support/fixtures/cutover/unwatchedCutover";
 import { NS, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 const ID = "follower-claim-size";
 

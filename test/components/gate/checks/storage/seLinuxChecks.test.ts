@@ -9,7 +9,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 async function outcomeOn(osImage: string, annotations: object = {}): Promise<string> {
   const fixture = standaloneFixture().patch(NS, { metadata: { annotations } });

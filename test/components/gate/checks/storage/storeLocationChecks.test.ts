@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { listAt } from "../../../../../components/cluster/fields";
 import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import { managedBy } from "../../../../support/fakes/fakeFields";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { server, template } from "../planted/hazardParts";
 import { revisionPath } from "../../../../support/fixtures/helmRelease";
 import {

@@ -7,7 +7,7 @@ import { partsOf } from "../../../../../components/config/remedy";
 import { APPLICATION, helmApplication } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";
 import { configOf } from "../../../../support/fixtures/gateFixture";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { gitTemplate } from "../../../../support/fixtures/gitTemplate";
 
 const ROOT = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/root";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { argoChecks } from "../../../../../components/gate/deliveries/argocd/argoChecks";
 import { APPLICATION, application, externalSource } from "../../../../support/fixtures/externalFixture";
 import { configOf, standaloneFixture } from "../../../../support/fixtures/gateFixture";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 
 const ARGO = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications";
 

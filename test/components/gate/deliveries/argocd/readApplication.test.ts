@@ -5,7 +5,7 @@ import { pauseSecretPath, secretData } from "../../../../../components/release/p
 import { APPLICATION } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";
 import { withRaftValues } from "../../../../support/fixtures/externalFixture";
-import { gateFindings } from "../../../../support/gateRow";
+import { gateFindings } from "../../../../support/gate/gateRow";
 
 const findings = async (fixture: ReturnType<typeof argocdSource>) =>
   (await gateFindings(fixture, { delivery: "argocd" })).replace(/\s+/g, " ");

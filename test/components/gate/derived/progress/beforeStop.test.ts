@@ -19,7 +19,7 @@ import {
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { UNTIL_BACKUP, UNTIL_STOP, withJournal } from "../../../../support/fixtures/movedStates";
 import { crashing } from "../../../../support/fixtures/sickServers";
-import { gateRow } from "../../../../support/gateRow";
+import { gateRow } from "../../../../support/gate/gateRow";
 
 const EXTERNAL = { stage: "cutover", delivery: "external" };
 const beforeCutover = (fixture: GateFixture) => withJournal(openPolicy(fixture), UNTIL_BACKUP);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
-import { gateFindings } from "../../../../support/gateRow";
+import { gateFindings } from "../../../../support/gate/gateRow";
 
 for (const [driver, api, plural] of [
   ["zfs.csi.openebs.io", "zfs.openebs.io/v1", "zfsvolumes"],

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { KubeError } from "../../../../../components/cluster/kubeClient";
 import { NS, standaloneFixture, STATEFUL_SET } from "../../../../support/fixtures/gateFixture";
 import { addFileBackup, VELERO } from "../../../../support/fixtures/veleroFixtures";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 const POD = `${NS}/pods/openbao-0`;
 const CLAIM = `${NS}/persistentvolumeclaims/data-openbao-0`;

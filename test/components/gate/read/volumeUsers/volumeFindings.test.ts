@@ -17,7 +17,7 @@ import {
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
 import { cronJobOf, onDataVolume } from "../../../../support/fixtures/storeFixtures";
-import { gateFindings, gateRow } from "../../../../support/gateRow";
+import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 const SOURCES = "/apis/volsync.backube/v1alpha1/namespaces/openbao/replicationsources";
 const CLAIMS = `${NS}/persistentvolumeclaims`;

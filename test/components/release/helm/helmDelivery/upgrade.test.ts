@@ -18,7 +18,7 @@ import { HELM_PERMISSIONS } from "../../../../../components/release/helm/helmPer
 import { permissionName } from "../../../../../components/cluster/permission";
 import { PERMISSIONS, QUOTA_PERMISSIONS } from "../../../../../components/gate/permissions/permissions";
 import { reaches } from "../../../../../components/config/configSchema";
-import { recordingPermissions } from "../../../../support/usedPermissions";
+import { recordingPermissions } from "../../../../support/gate/usedPermissions";
 import { FakeHelm } from "../../../../support/fakes/fakeHelm";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { HelmFixture, NAME, SECRET_VALUE, STANDALONE } from "../../../../support/fixtures/helmFixture";

@@ -10,7 +10,7 @@ import type { Step, AnyContext } from "../../../../../components/run/step";
 import { finalSnapshot } from "../../../../../components/steps/cutover/finalSnapshot";
 import { setAside } from "../../../../../components/steps/cutover/setAside";
 import { JOBS, RAFT_VALUES, StepFixture } from "../../../../support/fixtures/stepContext";
-import { jobsEnd } from "../../../../support/jobsEnd";
+import { jobsEnd } from "../../../../support/fakes/jobsEnd";
 import { RaftModel } from "../../../../support/fakes/raftModel";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../../support/fixtures/snapshotFile";
 import { tempFolder } from "../../../../support/tempFolder";

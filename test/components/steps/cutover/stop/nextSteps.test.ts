@@ -3,7 +3,7 @@ import { MIGRATION_METHODS } from "../../../../../components/config/migrationMet
 import { stop } from "../../../../../components/steps/cutover/stop";
 import { runPhases, runWithNext } from "../../../../../components/steps/runStep";
 import { JOBS, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
-import { podOfJob } from "../../../../support/jobsEnd";
+import { podOfJob } from "../../../../support/fakes/jobsEnd";
 import { obeyed } from "../../../../support/fixtures/obeyedFixture";
 import { fixtures } from "../../../../support/fixtures/stepFixtures";
 

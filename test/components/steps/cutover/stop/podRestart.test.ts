@@ -21,7 +21,7 @@ import {
   StepFixture,
 } from "../../../../support/fixtures/stepContext";
 import { fixtures } from "../../../../support/fixtures/stepFixtures";
-import { podOfJob } from "../../../../support/jobsEnd";
+import { podOfJob } from "../../../../support/fakes/jobsEnd";
 import { printed } from "../../../../support/printed";
 
 const SCRIPTS = `${SECRETS}/${SCRIPTS_SECRET}`;

@@ -6,8 +6,8 @@ import { loadInventory } from "../../../../../components/openbao/inventory/inven
 import { keyFingerprint } from "../../../../../components/openbao/keys/proveKey";
 import { runPhases } from "../../../../../components/steps/runStep";
 import { stop } from "../../../../../components/steps/cutover/stop";
-import { comparing } from "../../../../support/comparing";
-import { jobsEnd } from "../../../../support/jobsEnd";
+import { comparing } from "../../../../support/fakes/comparing";
+import { jobsEnd } from "../../../../support/fakes/jobsEnd";
 import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
 
 const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), largest: 5 };

@@ -21,7 +21,7 @@ import { HELM_RELEASE_FILE, VARIABLES_FILE } from "../../../../../rehearsal/sour
 import { followGit } from "./followGit";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { StepFixture, RELEASE, SERVER_LABELS, POD } from "../../../../support/fixtures/stepContext";
-import { recordingPermissions } from "../../../../support/usedPermissions";
+import { recordingPermissions } from "../../../../support/gate/usedPermissions";
 import { awaitsMerge, refuses } from "../../../../support/refuses";
 import { tempFolder } from "../../../../support/tempFolder";
 import { prints } from "../../../../support/printed";

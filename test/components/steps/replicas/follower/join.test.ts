@@ -5,7 +5,7 @@ import { isUnsealedByHook, wasUnsealedTwice } from "../../../../../components/se
 import { follower } from "../../../../../components/steps/replicas/follower";
 import { unsealPod } from "../../../../../components/server/unseal/giveKey";
 import { fakeServer, peer, intercepted } from "../../../../support/fakes/fakeOpenBao";
-import { fileOfJob, jobsEnd } from "../../../../support/jobsEnd";
+import { fileOfJob, jobsEnd } from "../../../../support/fakes/jobsEnd";
 import { JOBS, StepFixture, STATEFUL_SET, pausedOnRaft } from "../../../../support/fixtures/stepContext";
 import { simulateTime } from "../../../../support/simulatedTime";
 
