@@ -5,6 +5,7 @@ import fc from "fast-check";
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
 import { ALL_DEAD_ENDS } from "../scopes";
+import { NS } from "../support/fixtures/gateFixture";
 import { propertyRuns } from "../support/propertyRuns";
 import { FAULTS } from "../support/simulation/faultyProcess";
 import {
@@ -281,6 +282,29 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
         assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), "nothing");
       },
     ));
+
+  it("a rollback ends the outage of a cutover whose pod cannot start", () =>
+    afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { pods, kube }) => {
+      const state = { waiting: { reason: "CreateContainerConfigError" } };
+      const status = { phase: "Pending", conditions: [], containerStatuses: [{ name: "openbao", state }] };
+      Object.assign(pods, { startServer: () => kube.patch(`${NS}/pods/openbao-0`, { status }) });
+      pods.delete(0);
+      await settle();
+      user.beforeStepWithoutStack = () => assert.fail("a step runs");
+      await assert.rejects(user.endOutageWithoutStack(KEEP_WRITES), /a step runs/);
+    }));
+
+  it("the rollback of a failed copy continues after it was interrupted before its stop", () =>
+    afterFault(CUTOVER, { kind: "dies", call: /^stop: remove .*openbao-0$/ }, async (user, cluster) => {
+      Object.assign(cluster.volume, { copyAtStart: () => [1] });
+      cluster.pods.delete(0);
+      await settle();
+      user.beforeStepWithoutStack = async (id) => assert.notEqual(id, "rollback-stop", "interrupted");
+      await assert.rejects(user.endOutageWithoutStack(KEEP_WRITES), /interrupted/);
+      user.beforeStepWithoutStack = async () => undefined;
+      await user.endOutageWithoutStack(KEEP_WRITES);
+      assert.equal(cluster.services.whyNotServed(), undefined);
+    }));
 
   it("a server that is only sealed on Raft is left to the command unseal, but --undo-on-failure rolls it back", () =>
     afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, { services }) => {

@@ -3,7 +3,7 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
 import { requestedRollbackMode } from "../../config/rollbackMode";
-import { isStoppedByRun, phaseIn } from "../../gate/derived/progress";
+import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress";
 import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
@@ -45,11 +45,13 @@ export function stepsThatEndOutage(
   isUndo: boolean,
 ): StepRecord[] | "unseal" | undefined {
   const { state, served, acceptsKey, needsNoRun } = diagnose(facts, config);
-  const { isRollingBack } = phaseIn(facts);
+  const { isRollingBack, outage } = phaseIn(facts);
   // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
-  const isSwitched = !isRollingBack && valueOr(facts.renderedStorage, undefined) !== "file";
+  const isSwitched = outage?.of === "cutover" && valueOr(facts.renderedStorage, undefined) !== "file";
   const isStopped = state === "stopped" && (isStoppedByRun(facts) || isSwitched);
-  const isOwn = isStopped && isDown(facts, config) && (isUndo || !needsNoRun);
+  const pod = pod0(facts);
+  const isStuck = pod?.node === "" || /Err|Image/.test(pod?.waitingFor ?? "");
+  const isOwn = isStopped && isDown(facts, config) && (isUndo || isStuck || !needsNoRun);
   if (served !== false) return undefined;
   if (acceptsKey && !(isOwn && isUndo)) return "unseal";
   if (!isOwn) return isRollingBack ? [] : undefined;
