@@ -8,7 +8,7 @@ import type { NodeStatus } from "../read/server/readOpenBao";
  * What is known about one server's store:
  * - `data`: the server answers, and has a Raft store.
  * - `empty`: the server runs, and has none.
- * - `no-volume`: the server's data claim does not exist, or is new and has no volume yet.
+ * - `no-volume`: the server's data claim does not exist, or is new, has no volume yet, and asks for no existing data.
  * - `held-back`: the claim exists, but Kubernetes creates the pod only when an earlier, empty server is ready.
  * - `unknown`: the server cannot be asked for another reason.
  */
@@ -68,7 +68,8 @@ function lacksVolume({ statefulSet, claims }: StatusFacts, ordinal: number): boo
     hasTemplate === true &&
     claims.known &&
     !claims.value.some(
-      (claim) => claim.template === "data" && claim.ordinal === ordinal && claim.volume !== "",
+      (claim) =>
+        claim.template === "data" && claim.ordinal === ordinal && (claim.volume !== "" || claim.hasSource),
     )
   );
 }

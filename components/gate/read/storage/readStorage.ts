@@ -16,6 +16,8 @@ export interface ClaimView {
   readonly capacity?: string;
   readonly accessModes: readonly string[];
   readonly terminating: boolean;
+  /** Set if the claim asks for existing data: a snapshot, another claim, or a volume that it selects by labels. */
+  readonly hasSource?: true;
   /** RFC 3339. */
   readonly createdAt?: string;
 }
@@ -31,6 +33,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
     if (ordinal === undefined) continue;
     const createdAt = textAt(object, "metadata", "creationTimestamp");
     const capacity = textAt(object, "status", "capacity", "storage");
+    const hasSource = ["dataSource", "dataSourceRef", "selector"].some((key) => at(object, "spec", key));
     return {
       name,
       uid: textAt(object, "metadata", "uid") ?? "",
@@ -42,6 +45,7 @@ export function claimView(object: unknown, release: string): ClaimView | undefin
       size: textAt(object, "spec", "resources", "requests", "storage") ?? "",
       accessModes: textsAt(object, "spec", "accessModes"),
       terminating: at(object, "metadata", "deletionTimestamp") !== undefined,
+      ...(hasSource && { hasSource }),
       ...(capacity !== undefined && { capacity }),
       ...(createdAt !== undefined && { createdAt }),
     };

@@ -9,7 +9,16 @@ import { LOGS, screenOf, threeVoters, withLog } from "./realLogs";
 
 /** A number is the applied index of an unsealed server. "no pod" keeps the claim, and "unbound" has a new one without a volume. */
 type Server =
-  number | "sealed" | "empty" | "joining" | "hangs joining" | "no pod" | "no claim" | "pending" | "unbound";
+  | number
+  | "sealed"
+  | "empty"
+  | "joining"
+  | "hangs joining"
+  | "no pod"
+  | "no claim"
+  | "pending"
+  | "unbound"
+  | "restoring";
 
 const RECOVERY = /SURVIVOR=|peers\.json/;
 const HARMFUL = /Allow the TCP ports|The data is intact|lost, restore a snapshot/;
@@ -30,14 +39,15 @@ function leaderless(...servers: Server[]): OperatedCluster {
     }
     server.health = kind === "empty" ? 501 : 503;
     Object.assign(server.seal, { sealed: true, initialized: kind !== "empty" });
-    const phase = kind === "pending" || kind === "unbound" ? "Pending" : "Running";
+    const phase = ["pending", "unbound", "restoring"].includes(kind) ? "Pending" : "Running";
     fixture.patch(podPath(n), { status: { phase, conditions: [{ type: "Ready", status: "False" }] } });
     if (kind === "empty" || kind.endsWith("joining")) withLog(fixture, n, LOGS.redirectedToLostLeader);
     if (kind === "hangs joining") server.failure = new NoAnswer("no answer within 10 ms");
     if (kind.startsWith("no ")) fixture.kube.drop(podPath(n));
     const claim = `${NS}/persistentvolumeclaims/data-openbao-${n}`;
     if (kind === "no claim") fixture.kube.drop(claim);
-    if (kind === "unbound")
+    if (kind === "restoring") fixture.patch(claim, { spec: { dataSourceRef: { kind: "VolumeSnapshot" } } });
+    if (kind === "unbound" || kind === "restoring")
       fixture.patch(claim, { spec: { volumeName: null }, status: { phase: "Pending" } });
   });
   return cluster;
@@ -89,6 +99,7 @@ describe("the diagnosis of a lost quorum", () => {
     [[49, "empty", "no pod"], "no-leader", /not known what claim data-openbao-2 .* HELD=2 /],
     [[49, "empty", "pending"], "no-leader", /pod openbao-2 is Pending.*describe pod openbao-2/],
     [[49, "pending", "no claim"], "no-leader", /day-after\.md#a-dead-node/],
+    [[49, "restoring", "restoring"], "no-leader", /is Pending/],
     [[49, "empty", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "no pod"], "no-leader", /npm run unseal/],
