@@ -10,6 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { pluginCredential } from "../../cluster/credentialPlugin";
 import { kubeConfigFiles } from "../../cluster/kubeConfigFiles";
 import type { Credential, KubeConfig } from "../../cluster/kubernetesLibrary";
+import { loginExpiry } from "../../cluster/loginExpiry";
 import { record } from "../../openbao/openBaoStatus";
 
 const API_VERSION = "client.authentication.k8s.io/v1";
@@ -29,6 +30,7 @@ export async function withHelmLogin<T>(
   let failure: unknown;
   const server = createServer((socket) => {
     socket.on("error", () => undefined);
+    failure = undefined;
     credentialForHelm(config).then(
       (status) => socket.end(JSON.stringify({ apiVersion: API_VERSION, kind: "ExecCredential", status })),
       (error: unknown) => ((failure = error), socket.end()),
@@ -60,8 +62,8 @@ export async function withHelmLogin<T>(
 async function credentialForHelm(config: KubeConfig): Promise<Credential> {
   const renewal = config.pluginAuthenticator?.renew(config.getCurrentUser());
   await Promise.race([renewal, delay(PATIENCE_MS, undefined, { ref: false })]);
-  const kept = await pluginCredential(config);
-  if (!(Date.parse(kept?.expirationTimestamp ?? "") > Date.now())) await renewal;
+  const expiry = await loginExpiry(config);
+  if (expiry === Infinity || expiry <= Date.now()) await renewal;
   const { expirationTimestamp, ...secret } = (await pluginCredential(config)) ?? {};
   // With an expiry time in the past, Helm would ask again for every request.
   return Date.parse(expirationTimestamp ?? "") > Date.now() ? { ...secret, expirationTimestamp } : secret;

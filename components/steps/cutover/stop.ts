@@ -187,6 +187,7 @@ async function runLastChecks(
     ctx.log(
       "the server was restarted with the Helm values for Raft. OpenBao is NOT available until its data is migrated",
     );
+  await renewLogin(ctx, () => staysAvailable(ctx));
   // The key is checked again, because the repeated steps take minutes on a large store, and the Secret may
   // have changed in the meantime.
   const unsealMethod = ctx.input.method.fromFileStorage
@@ -197,7 +198,6 @@ async function runLastChecks(
   // The next pod must be proven able to start before the Helm values are applied, because with updateStrategy
   // RollingUpdate applying them already replaces the pod.
   if (isUp) await proveSoleSuccessor(ctx, "cutover");
-  await renewLogin(ctx, () => staysAvailable(ctx));
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   return { needsKeyHolders: unsealMethod === "people" };
 }
@@ -222,6 +222,8 @@ async function applyAndCheckRaftValues(ctx: CopyContext, current: ServerState): 
   await proveSoleSuccessor(ctx, "cutover");
   await refuseUntriedConfig(ctx);
   await refuseUnsuitableConfig(ctx);
+  // Applying the values can take minutes, which the login may not have had to spare.
+  await renewLogin(ctx, () => staysAvailable(ctx));
   // The issuers are read once more, as late as possible. A failure to read them does not stop the cutover,
   // because step restore-issuer notices any change that is missed here.
   await recordOldIssuers(ctx).catch(throwIfStopped);

@@ -271,6 +271,23 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.equal(await askSlowPlugin({ token: "old", expirationTimestamp: inMinutes(60) }), "old");
   }).timeout(40_000);
 
+  it("gives Helm a kept JWT that has not expired while the plugin still hangs", async () => {
+    const token = `e30.${Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + 3600 })).toString("base64url")}.x`;
+    assert.equal(await askSlowPlugin({ token }), token);
+  }).timeout(40_000);
+
+  it("keeps Helm's own error if the plugin has worked again since its failure", async () => {
+    usePlugin("", `[ -e ${folder}/works ] && echo '{"status":{"token":"example"}}'`);
+    const config = loadKubeConfig();
+    const helm = async (env: NodeJS.ProcessEnv) => {
+      await assert.rejects(askAsHelm(env));
+      writeFileSync(join(folder, "works"), "");
+      await askAsHelm(env);
+      throw new Error("a webhook has refused");
+    };
+    await assert.rejects(withHelmLogin(config, helm), /a webhook has refused/);
+  });
+
   it("lets Helm wait for a slow plugin if the kept credential announces no expiry", async () => {
     assert.equal(await askSlowPlugin({ token: "old" }), "new");
   }).timeout(40_000);

@@ -28,6 +28,16 @@ describe("the renewal of the login, which can take two minutes,", () => {
     assert.deepEqual(fixture.kube.writesTo(SCALE), []);
   });
 
+  it("is repeated after step stop has applied the Helm values, which can take minutes", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    const context = obeyed(fixture, MIGRATION_METHODS.migrate);
+    const earlier = () => fixture.kube.writes.filter(({ path }) => path.includes("helmreleases")).length;
+    const applied: number[] = [];
+    onRenewal(fixture, () => applied.push(earlier()));
+    await runPhases(stop, context);
+    assert.ok(applied.at(-1)! > applied[0]!, applied.join());
+  });
+
   it("comes before step rollback-stop looks for volumes to hold", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     fixture.statefulSet(1).pod("openbao-0", "uid-0");
