@@ -9,6 +9,7 @@ import { diagnosePod } from "../../gate/diagnosis/podDiagnosis";
 import { sealIsChanging, pod0, followersHaveJoined, server0 } from "../../gate/derived/progress";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
+import { currentRollbackMode } from "../../run/rollbackState";
 import { unsealMethodIn } from "../../gate/derived/seal";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { isTransientFailure } from "../../openbao/requestFailure";
@@ -150,6 +151,8 @@ function heldFollower(facts: StatusFacts, config: MigrationConfig, finding: Find
   const { completed, isRollingBack } = phaseOf(journal, { replicas: config.replicas });
   const isGrowing =
     journal.some(isForward) && !isDone(completed, "replicas") && !followersHaveJoined(facts, config.replicas);
+  // A rollback that keeps writes has only taken the followers' votes before its stop, and they serve clients until then.
+  if (currentRollbackMode(journal) === "keep-writes" && needsKeyBeforeRun(facts)) return undefined;
   const run = isRollingBack ? "the rollback" : isGrowing ? "stage replicas" : undefined;
   if (run === undefined || leaderIn(facts) === undefined) return undefined;
   return {

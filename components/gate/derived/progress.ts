@@ -41,10 +41,14 @@ export function pod0({ pods }: Pick<ClusterState, "pods">): PodView | undefined 
   return valueOr(pods, []).find(({ ordinal }) => ordinal === 0);
 }
 
-/** Returns true if the StatefulSet is scaled to 0, or step rollback-stop has ended since the last step of the migration. */
+/**
+ * Returns true if the StatefulSet is scaled to 0, or step rollback-stop has ended since the last step of the migration.
+ * If the cutover has restarted the server and not unsealed it, that step only has to have begun.
+ */
 export function isStoppedByRun({ journal, statefulSet }: PhaseSources): boolean {
   const entries = valueOr(journal, []);
-  const stop = entries.findLastIndex(isEntryOf("rollback-stop", "done", "found"));
+  const isInCutover = phaseOf(entries).copiesInPod && !entries.some(isEntryOf("unseal-0", "done", "found"));
+  const stop = entries.findLastIndex(isEntryOf("rollback-stop", isInCutover ? "act" : "done", "found"));
   return valueOr(statefulSet, undefined)?.replicas === 0 || stop > entries.findLastIndex(isForward);
 }
 
