@@ -5,10 +5,8 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath } from "../../cluster/paths";
 import { findKeySecret } from "../../openbao/keys/keySecret";
-import { applicationsOf, syncOwner, type SyncOwner } from "../../release/argocd/argoApplications";
-import { deliveryOf } from "../../release/deliveryOf";
-import { usesDelivery } from "../../config/deliveryConfig";
-import type { MigrationConfig } from "../../config/configSchema";
+import type { SyncOwner } from "../../release/argocd/argoApplications";
+import { readSyncOwners } from "../deliveries/argocd/readApplication";
 import { readMonitoring, type MonitoringView } from "./monitoring/readMonitoring";
 import { type Observed } from "./observed";
 import type { Reader } from "./reader";
@@ -40,13 +38,6 @@ export async function readTaskFacts(reader: Reader, history: readonly JournalEnt
     reader.read("the copies of the key Secret", (kube) => countKeyCopies(kube, namespace, history)),
   ]);
   return { monitoring, volumeUsers, workloads, syncOwners, keyCopies };
-}
-
-/** The program pauses the server's Application only with the deliveries argocd and external. */
-async function readSyncOwners(kube: KubeReader, config: MigrationConfig): Promise<SyncOwner[]> {
-  if (!usesDelivery("argocd", config) && !deliveryOf(config).userAppliesValues) return [];
-  const applications = await applicationsOf(kube, config);
-  return (await Promise.all(applications.map((one) => syncOwner(kube, one)))).flatMap((one) => one ?? []);
 }
 
 async function countKeyCopies(

@@ -5,12 +5,20 @@ import {
   blockingWindows,
   overridingParameters,
 } from "../../../release/argocd/applicationProblems";
-import { describeApplication, syncRestorer, type SyncOwner } from "../../../release/argocd/argoApplications";
+import {
+  applicationsOf,
+  describeApplication,
+  syncOwner,
+  syncRestorer,
+  type SyncOwner,
+} from "../../../release/argocd/argoApplications";
 import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause";
 import { readPin } from "../../../release/argocd/pinnedRelease";
 import { findServerApplication } from "../../../release/argocd/serverApplication";
 import { pendingObjects } from "../../../release/argocd/comparison";
 import { usesDelivery } from "../../../config/deliveryConfig";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { deliveryOf } from "../../../release/deliveryOf";
 import type { ReleaseName } from "../../../release/release";
 import { readReleaseJournal } from "../../../run/releaseJournal";
 import type { Obstacle } from "../../../run/step";
@@ -78,4 +86,11 @@ export async function readApplication(
     parameters: overridingParameters(found),
     windows: await blockingWindows(kube, application),
   };
+}
+
+/** Returns what creates the server's Applications. The program pauses them only with the deliveries argocd and external. */
+export async function readSyncOwners(kube: KubeReader, config: MigrationConfig): Promise<SyncOwner[]> {
+  if (!usesDelivery("argocd", config) && !deliveryOf(config).userAppliesValues) return [];
+  const applications = await applicationsOf(kube, config);
+  return (await Promise.all(applications.map((one) => syncOwner(kube, one)))).flatMap((one) => one ?? []);
 }
