@@ -90,6 +90,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
     fixture: raftFixture,
     plant: ({ servers }) => (servers["openbao-1"]!.seal["cluster_id"] = "other"),
     found: /cluster ids/,
+    beside: ["source-unsealed"],
   },
   {
     check: "one-cluster",
