@@ -31,7 +31,7 @@ const NOT_DECRYPTED = /internal error/;
  * the locks, and the headers of the UI.
  */
 const OUTSIDE_BARRIER =
-  /^(?:namespaces\/[^/]+\/)?core\/(?:hsm\/|(?:canary-)?keyring|cluster\/local\/info|recovery-|seal-config|unseal-keys-backup|(?:initialize-)?lock|migration|poison-pill)|^sys\/uiconfig_plaintext$/;
+  /^(?:namespaces\/[^/]+\/)?core\/(?:hsm\/|(?:canary.)?keyring|cluster\/local\/info|recovery-|seal-config|unseal-keys-backup|(?:initialize-)?lock|migration|poison-pill)|^sys\/uiconfig_plaintext$/;
 
 const ATTEMPTS = 3;
 const TIMEOUT_MS = 120_000;
