@@ -5,7 +5,7 @@ import { WRITE_KEEPING_MODES } from "../components/config/rollbackMode";
 import { parseOptions } from "../rehearsal/options/parseOptions";
 import { argumentsOf, SCENARIOS } from "./e2e/scenarios";
 
-describe("the table of scenarios", () => {
+describe("the table of end-to-end test scenarios", () => {
   const rehearsals = SCENARIOS.flatMap((row) => ("options" in row ? [parseOptions(argumentsOf(row))] : []));
   const covers = (found: readonly unknown[], wanted: readonly string[]) =>
     assert.deepEqual(
@@ -13,7 +13,7 @@ describe("the table of scenarios", () => {
       [],
     );
 
-  it("rehearses each delivery, migration method, rollback mode and seal", () => {
+  it("has a rehearsal for each delivery, migration method, rollback mode and seal", () => {
     covers(
       rehearsals.map(({ delivery }) => delivery),
       DELIVERIES,

@@ -105,7 +105,7 @@ describe("the Kubernetes permissions that the gate checks (F59)", () => {
     }
   }
 
-  it("are each used by a step, or listed as used elsewhere", () => {
+  it("are each used by a step in these tests, or are on this test's list of permissions that other code uses", () => {
     const asked = [...new Set(COMMON.map(permissionName))];
     assert.deepEqual(asked.filter((permission) => !all.has(permission)).sort(), ELSEWHERE);
   });

@@ -45,7 +45,7 @@ describe("the number of sequential network round trips", () => {
     assert.equal(await roundTripsOf({ ...idle, needsPause: true }), 11);
   });
 
-  it("is 8 during the outage, when no step looks for Jobs to remove", async () => {
+  it("is 8 for a step that does nothing during the outage, when no step looks for Jobs to remove", async () => {
     assert.equal(await roundTripsOf(idle, true), 8);
   });
 
@@ -57,19 +57,19 @@ describe("the number of sequential network round trips", () => {
     ["starting a Job", 4, (ctx) => startJob(ctx, job)],
   ];
   for (const [what, expected, action] of actions)
-    it(`is ${expected} for ${what}`, async () => {
+    it(`that a step adds by ${what} is ${expected}`, async () => {
       const paused: Step = { ...idle, needsPause: true };
       const acting: Step = { ...paused, act: async (ctx) => void (await action(ctx)) };
       assert.equal((await roundTripsOf(acting, true)) - (await roundTripsOf(paused, true)), expected);
     });
 
-  it("includes only one observation of a step that follows in the same process", async () => {
+  it("is 14 for two steps in one process, because the second step reads the server's state only once", async () => {
     const observe: Step["observe"] = (ctx) => readServerState(ctx).then(() => idle.observe(ctx));
     assert.equal(await roundTripsOf({ ...idle, next: () => [{ ...idle, id: "next", observe }] }), 14);
   });
 
   for (const fixtureOf of [standaloneFixture, raftFixture])
-    it(`is at most 6 for the gate (${fixtureOf.name})`, async () => {
+    it(`is at most 6 when the gate reads a cluster with OpenBao on ${fixtureOf === raftFixture ? "Raft" : "file storage"}`, async () => {
       const { access, kube, bao } = fixtureOf();
       const trips = new RoundTrips();
       const openBao = (pod: string) => trips.to(bao(pod));

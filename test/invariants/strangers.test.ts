@@ -230,7 +230,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
     ["snapshot", COMMANDS.snapshot, ["openbao-0"]],
     ["stage verify", restartInStageVerify, ["openbao-2"]],
   ] as const)
-    it(`${name} sends no key or token to a stray pod that only has the servers' labels`, async () => {
+    it(`${name === "stage verify" ? "step restart-nodes of stage verify" : `the command ${name}`} sends no key or token to a stray pod that only has the servers' labels`, async () => {
       const { kube, servers } = cluster.journal(
         ["pause", "done"],
         ["unseal-0", "done"],
@@ -252,7 +252,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
       );
     });
 
-  it("a step of stage verify refuses a kubeconfig that has changed since the gate", async () => {
+  it("step restart-nodes refuses if the namespace uid is not the one that the gate saw, as after a change of the kubeconfig", async () => {
     const input = JSON.stringify(storedInput("restart-nodes", configOf({ keyFile })));
     const env = { ...process.env, [STEP_INPUT]: input, [STEP_NAMESPACE_UID]: "elsewhere" };
     const step = promisify(execFile)("node", ["components/steps/launch.mjs", "restartNodes"], {

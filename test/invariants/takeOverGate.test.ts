@@ -132,7 +132,7 @@ describe("the gate, when a colleague without a token, rehearsal evidence or file
     }
   });
 
-  it("requires a waiver about the old key shares for a rollback with key holders, but only while Raft is available", async () => {
+  it("requires a waiver of the check rollback-shares for a rollback with key holders, but only while the server on Raft is unsealed", async () => {
     const fixture = interrupted(STORED, [["unseal-0", "done"]]);
     const settings = { rollback: true, unseal: "people" };
     assert.match(await refusal(fixture, settings), /rollback-shares/);

@@ -75,9 +75,12 @@ async function unfinished(
   return (await Promise.all(found)).flat();
 }
 
-describe("when a colleague without a token, key or files takes over, every step before the stop finds its work done", () => {
+describe("when a colleague without a token, key or files takes over during the outage, every step before step stop finds its work done", () => {
   const steps = stepsBefore("stop", planSteps(3));
-  const states = { ...DOWN, "the cluster has finished alone": (fixture: StepFixture) => fixture.onRaft() };
+  const states = {
+    ...DOWN,
+    "the cluster has finished the cutover by itself": (fixture: StepFixture) => fixture.onRaft(),
+  };
   for (const [state, reach] of Object.entries(states))
     for (const [form, proof] of Object.entries(PROOFS))
       it(`if ${state}, and the first operator used ${form}`, async () => {
@@ -97,7 +100,7 @@ describe("when a colleague without a token, key or files takes over, every step 
     });
 });
 
-describe("when a colleague without a token takes over, the steps from the stop on end the outage", () => {
+describe("when a colleague without a token takes over, step stop and the steps after it end the outage", () => {
   for (const [form, proof] of Object.entries(PROOFS))
     for (const sealed of form === "auto-unseal" ? [false] : [true, false])
       it(`${sealed ? "with a key file if the server is sealed" : "without a key if the server is unsealed"}, and the first operator used ${form}`, async () => {

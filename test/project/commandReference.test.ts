@@ -13,7 +13,7 @@ describe("the reference of the commands", () => {
   const sections = readFileSync(fileOf(COMMANDS_PAGE), "utf8").split(/^## /m);
 
   for (const [name, { options }] of Object.entries({ ...COMMANDS, rehearse: REHEARSE }))
-    it(`describes exactly the options that ${name} accepts, and its exit codes`, () => {
+    it(`describes exactly the options that the command ${name} accepts, and its exit codes`, () => {
       const section = sections.find((text) => text.startsWith(`\`${name}\`\n`)) ?? "";
       const described = [...section.matchAll(/^ {2}--([\w-]+)/gm)].map(([, option]) => option);
       assert.deepEqual(described.sort(), Object.keys(options).sort());

@@ -149,7 +149,7 @@ describe("the files that docs/threat-model.md lists as handling keys and tokens"
       .map((file) => [shortName(file), parseSource(read(file))]);
   });
 
-  it("match exactly the source files that have the text of a key or token", () => {
+  it("match exactly the source files that handle a key or token in plain text", () => {
     assert.deepEqual(filesWhere(hasText), [...withText, "openbao/openBaoClient.ts"].sort());
     assert.ok(carriers.includes("openbao/openBaoClient.ts"));
   });
@@ -171,7 +171,7 @@ describe("the files that docs/threat-model.md lists as handling keys and tokens"
     );
   });
 
-  it("include each file that asks for an unseal request", () => {
+  it("include each file that imports the function which sends an unseal request", () => {
     const paragraph = /files ask for an unseal request:[^]*?\n\n/.exec(page)?.[0] ?? "";
     assert.deepEqual(filesThatImport("unseal", "openBaoStatus"), paragraph.match(/[\w/]+\.ts/g)?.sort());
   });

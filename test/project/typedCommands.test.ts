@@ -58,7 +58,7 @@ function offences(source: string): string[] {
 }
 
 describe("the program's messages", () => {
-  it("contain no hard-coded command to type, no advice to run again, and no fixed path of the manual", () => {
+  it("do not hard-code a command to type, the advice to run again, or a path of the manual", () => {
     const folder = join(PROJECT_ROOT, "components");
     const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter(
       (file) => file.endsWith(".ts") && file !== "config/commands.ts",

@@ -25,7 +25,7 @@ describe("advice that changes Helm values", () => {
   const describeAll = (some: readonly Mention[]): string[] =>
     some.map(({ file, value, sentence }) => `${value} in ${file}: ${sentence}`);
 
-  it("names only values that the contract test renders, because they have an entry in CHANGES", () => {
+  it("names only values that are in the table CHANGES, which a contract test renders with the chart", () => {
     assert.ok(mentions.some(({ file }) => file.endsWith("seLinuxChecks.ts")));
     const isRendered = ({ value }: Mention): boolean =>
       Object.keys(CHANGES).some((name) => `${name}.`.startsWith(`${value}.`));
@@ -37,7 +37,7 @@ describe("advice that changes Helm values", () => {
     assert.deepEqual(describeAll(unsafe), []);
   });
 
-  it("prints values only in places that the contract test renders, because they have an entry in PRINTED", () => {
+  it("prints YAML values only from the source files in the table PRINTED, whose advice a contract test renders with the chart", () => {
     // The spec of an object, a list, and the copy of a monitor are no Helm values.
     const prints =
       /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[|copyForAll)/g;

@@ -22,7 +22,7 @@ describe("the version in package.json", () => {
     assert.deepEqual(releases, [...new Set(releases)]);
   });
 
-  it("names the program that was released under it, unless the changelog begins with unreleased changes", () => {
+  it("is that of the last recorded release, and the program differs from that release only if the changelog begins with unreleased changes", () => {
     const released = lastRelease();
     assert.equal(released.version, version, "Record the release, as docs/contributing.md describes.");
     if (releaseDigest(PROJECT_ROOT) !== released.digest)

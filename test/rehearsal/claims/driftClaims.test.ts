@@ -40,7 +40,7 @@ describe("the rehearsal's independent claims that nothing has drifted after stag
     }
   });
 
-  it("ignore unrelated values in a Git file that nothing applies, but still compare the migration's values and Helm's whole record", () => {
+  it("ignore unrelated values in Git's values file if no tool applies that file, but still compare the migration's values and Helm's whole record", () => {
     assert.equal(failing({ applied: false, landed: { ...view.landed, more: 1 } }), -1);
     assert.equal(failing({ applied: false, landed: { server: { standalone: { enabled: true } } } }), 0);
     assert.equal(failing({ applied: false, stored: { ...view.stored, config: {} } }), 0);

@@ -25,7 +25,7 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     return { entries: 3, manifest };
   }
 
-  it("is the carried one, whatever a server and Raft have beside it", () => {
+  it("matches the checksums from the copy to Raft, even with a server's lock file and Raft's files on the volume", () => {
     const { holds, seen } = sameManifestClaim(folder, carried());
     assert.equal(holds, true, seen);
   });
@@ -39,7 +39,7 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     assert.equal(holds, true, seen);
   });
 
-  it("is told from one that was written to, lost a file or got one (F38, F43)", () => {
+  it("counts as changed if a file was modified, deleted or added since the copy to Raft (F38, F43)", () => {
     const before = carried();
     appendFileSync(join(folder, "logical/a/_b"), "!");
     assert.equal(sameManifestClaim(folder, before).holds, false);
@@ -51,7 +51,7 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     assert.equal(sameManifestClaim(folder, before).holds, false);
   });
 
-  it("may have got the fence, and no other entry beside it", () => {
+  it("counts as unchanged if the fence file core/_migration was added, but not if any other entry was added", () => {
     const before = carried();
     writeFileSync(join(folder, "core/_migration"), '{"Value":"e30="}\n');
     assert.deepEqual([sameManifestClaim(folder, before).holds, fenceClaim(folder).holds], [true, true]);
@@ -62,7 +62,7 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     }
   });
 
-  it("is not fenced without that entry, or by an empty file", () => {
+  it("does not count as protected against a server start if the fence file core/_migration is absent or empty", () => {
     assert.deepEqual(
       [fenceClaim(folder).holds, fenceClaim(folder).seen],
       [false, "core/_migration is absent"],
@@ -71,14 +71,14 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     assert.equal(fenceClaim(folder).holds, false);
   });
 
-  it("counts as cleaned up when the fence is all that its folder core holds", () => {
+  it("has its folder core counted as cleaned up only if that folder contains nothing but the fence file", () => {
     writeFileSync(join(folder, "core/_migration"), '{"Value":"e30="}');
     assert.ok(namesExceptFence(folder).includes("core"));
     for (const name of ["_keyring", "_lock"]) rmSync(join(folder, "core", name));
     assert.deepEqual(namesExceptFence(folder), ["logical", "raft", "vault.db"]);
   });
 
-  it("proves nothing without a carry in the journal, or without a file", () => {
+  it("does not count as unchanged if the journal has no checksums from step carry, or if the storage has no files", () => {
     assert.equal(sameManifestClaim(folder, {}).holds, false);
     const { manifest } = carried();
     rmSync(join(folder, "core"), { recursive: true });
@@ -86,7 +86,7 @@ needs("Linux").describe("the old file storage at the end of a rehearsal", () => 
     assert.equal(sameManifestClaim(folder, { entries: 0, manifest }).holds, false);
   });
 
-  it("is told, where a reseed gave it up, from one that was written to, lost a file, or is gone (F38)", () => {
+  it("counts as changed after migration method reseed if a file was modified or deleted, or if the whole storage is gone (F38)", () => {
     const stopped = new Date(Date.now() - 60_000);
     const isLeftAlone = () => unmodifiedClaim(folder, stopped.toISOString()).holds;
     const age = () => {

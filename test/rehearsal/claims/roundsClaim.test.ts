@@ -11,7 +11,7 @@ describe("the rehearsal's claim about how often the key holders must unseal", ()
       assert.equal(roundsClaim(rounds, 3, []).holds, false, rounds.join());
   });
 
-  it("expects exactly one more round if the trial migration needed a control server", () => {
+  it("expects exactly one more round if the trial migration also started a test server on file storage for comparison", () => {
     const done = { time: "", holder: "tester", beat: "done" } as const;
     const journal = [
       { ...done, step: "trial", observed: { control: true } },

@@ -24,7 +24,8 @@ describe("the server failures that a rehearsal injects", () => {
     "--failures all --replicas 1": "",
     "--seal static": "killed-leader",
   }))
-    it(`are ${expected || "none"} with ${words}`, () => assert.equal(caused(words), expected));
+    it(`are ${expected.replaceAll(",", ", ") || "none"} if it is started with ${words}`, () =>
+      assert.equal(caused(words), expected));
 
   it("do not include a frozen leader if the pod has no readiness probe that would notice it", () =>
     assert.equal(caused("--failures frozen-leader", podWith()), ""));
@@ -34,7 +35,7 @@ describe("the server failures that a rehearsal injects", () => {
       assert.throws(() => parseOptions(["--failures", text]), /^Error: --failures ".*": expected all, none/);
   });
 
-  it("must meet their limits, unless the user's readiness probe or publishNotReadyAddresses makes that impossible", () => {
+  it("are held to a limit on failed client requests, unless the user's readiness probe or publishNotReadyAddresses makes that impossible", () => {
     const limited = (pod: V1PodSpec, values: object): string[] =>
       FAILURES.filter((name) => whyNoLimit(name, pod, values) === undefined);
     const lax = podWith({ httpGet: { port: 8200, path: "/v1/sys/health?sealedcode=204" } });

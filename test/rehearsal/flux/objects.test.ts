@@ -33,7 +33,7 @@ describe("the rehearsal with Flux", () => {
     assert.equal(ofTree("bootstrap").spec.path, "./k8s/clusters/prod/bootstrap");
   });
 
-  it("has no suspend field in the Kustomizations in Git, because the parent's reconciliation would restore it", () => {
+  it("has no suspend field in the Kustomizations in Git, because the parent Kustomization would reset that field when it reconciles", () => {
     for (const name of ["bootstrap", OWNER]) assert.equal("suspend" in ofTree(name).spec, false, name);
   });
 

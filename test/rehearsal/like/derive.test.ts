@@ -189,7 +189,11 @@ describe("the source server that rehearse --like derives from production", () =>
       "--hook retry",
     ],
     ["an external delivery tool", { config: { delivery: "external" } }, "--delivery external --carry"],
-    ["stage harden", { config: { harden: { rootToken: "revoke" } } }, "--harden static"],
+    [
+      "settings for stage harden in its config",
+      { config: { harden: { rootToken: "revoke" } } },
+      "--harden static",
+    ],
     [
       "an image tag without a patch version",
       { server: { image: "openbao:2.5" }, seal: { version: "2.5.5" } },

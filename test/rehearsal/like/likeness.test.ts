@@ -45,7 +45,7 @@ describe("rehearse --like", () => {
     assert.equal(policy(), "OrderedReady");
   });
 
-  it("refuses production's cluster, known by the StatefulSet's uid, and the tests' override does not apply if the namespace is the same", async () => {
+  it("refuses production's cluster, which it recognises by the StatefulSet's uid, unless an environment variable for tests allows it and the namespaces differ", async () => {
     const cluster = (namespace: string, uid: string) =>
       new FakeKube().put(`/apis/apps/v1/namespaces/${namespace}/statefulsets/bao-openbao`, {
         metadata: { uid },

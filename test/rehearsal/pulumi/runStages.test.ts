@@ -5,7 +5,7 @@ import type { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { evidence } from "../../support/fixtures/evidenceBuilder";
 import { StepFixture } from "../../support/fixtures/stepContext";
 
-describe("a rehearsal with a Git review that is killed in each stage", () => {
+describe("a rehearsal that kills a Pulumi run in each stage and includes a Git review", () => {
   it("has its branch reviewed before the run of stage land is killed, so that step resume has begun by then", async () => {
     const calls: string[] = [];
     const ended = { code: 0, output: "", seconds: 0 };

@@ -19,7 +19,7 @@ describe("the last screen of a failed rehearsal", () => {
     assert.doesNotMatch(screen, /report\.html/);
   });
 
-  it("gives the failed claims as the cause if every stage passed, and leaves out aims that were only missed", () => {
+  it("gives the failed claims as the cause if every stage passed, and leaves out missed targets that do not fail a rehearsal", () => {
     const claims = [
       { claim: "three voters", holds: false, seen: "2 voters" },
       { claim: "no request failed", holds: false, seen: "1", isAim: true },

@@ -49,7 +49,7 @@ describe("the rehearsal's report", () => {
     assert.doesNotMatch(markdown, /NotCompared/);
   });
 
-  it("shows the longest preview and the gate's longest read time beside their aims, and passes even if they exceed the aims", () => {
+  it("shows the longest preview and the gate's longest read time beside their target times, and passes even if they exceed those targets", () => {
     const look = lookSeconds("Reading the cluster took 6.5 s, at 2026-01-01T00:00:00Z.\n");
     const measures = measuresOf([
       { name: "network", previewSeconds: 12.34, lookSeconds: look, upSeconds: 1 },

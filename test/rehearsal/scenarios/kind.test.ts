@@ -107,7 +107,7 @@ describe("the rehearsal's kind cluster, with fake kind and Docker commands,", ()
     [false, undefined, false],
     [true, "n", true],
   ] as const)
-    it(`is ${isKept ? "kept" : "removed"} after a failure, ${keep ? "with --keep" : `if the answer is ${JSON.stringify(answer)}`}`, async () => {
+    it(`is ${isKept ? "kept" : "removed"} after a failure, ${keep ? "with --keep" : `if the user, asked whether to keep it, ${answer === undefined ? "does not answer" : answer === "" ? "only presses Enter" : `answers "${answer}"`}`}`, async () => {
       const lines: string[] = [];
       const cluster = new KindCluster(dir, (line) => lines.push(line), keep);
       await cluster.create();
@@ -123,12 +123,12 @@ describe("the rehearsal's kind cluster, with fake kind and Docker commands,", ()
     assert.equal(new KindCluster(dir, () => undefined).description(), "kind v0.33.0");
   });
 
-  it("reports Docker's permission error as a missing prerequisite, even if Docker prints it on standard output", () => {
+  it("has a check of the prerequisites that reports Docker's permission error, even if Docker prints it on standard output", () => {
     program("docker", 'echo Server:; echo "ERROR: permission denied while trying to connect"; exit 1');
     assert.match(kindLacks()[0]!.what, /permission/);
   });
 
-  it("reports both a stopped Docker and a missing kind, each with a command that fixes it", () => {
+  it("has a check of the prerequisites that reports both a stopped Docker and a missing kind, each with a command that fixes it", () => {
     assert.deepEqual(kindLacks(), []);
     program("docker", "echo Cannot connect to the Docker daemon >&2; exit 1");
     rmSync(join(dir, "kind"));

@@ -34,7 +34,7 @@ function addClusterObjects(
 
 describe("the removal of an earlier rehearsal's installation", () => {
   for (const name of SOURCE_NAMESPACES)
-    it(`changes nothing if the namespace ${name} has only the label that users set`, async () => {
+    it(`changes nothing if the namespace ${name} has the label openbao-raft-migration/rehearsal, which users set, but no mark that a rehearsal created it`, async () => {
       const kube = new FakeKube()
         .put(`/api/v1/namespaces/${name}`, { metadata: { labels: USERS_LABEL } })
         .put("/api/v1/namespaces/flux-system", { metadata: { labels: OWN_LABELS } })
@@ -47,7 +47,7 @@ describe("the removal of an earlier rehearsal's installation", () => {
       assert.deepEqual(kube.writes, []);
     });
 
-  it("keeps the volume and binding of an earlier namespace of the same name, and an Application with the users' label", async () => {
+  it("keeps the volume and binding of an earlier namespace of the same name, and an Argo CD Application that has only the label which users set", async () => {
     const kube = new FakeKube().put(`${APPLICATIONS}/openbao`, { metadata: { labels: USERS_LABEL } });
     addClusterObjects(kube, "earlier", BEFORE);
     await removeSource({ kube });
