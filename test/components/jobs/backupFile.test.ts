@@ -110,7 +110,7 @@ needs("Linux").describe("the backup file, with only the programs of the UBI imag
     assert.throws(() => restore(keep, tempFolder("volume")), { status: 1 });
   });
 
-  it("needs, like every other Job script, no program beyond those and the ones that bashTools.sh replaces", () => {
+  it("comes from Job scripts that all require only those programs and the ones that bashTools.sh replaces", () => {
     const available = [...UBI_PROGRAMS, ...UBI_APPLETS, "find", "xargs", "cmp", ""];
     const scripts = fs
       .readdirSync(join(PROJECT_ROOT, "components/jobs"))

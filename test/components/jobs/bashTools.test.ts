@@ -101,7 +101,7 @@ needs("Linux").describe("a copy whose verification is incomplete (hazards F18, I
   for (const tool of ["find", "xargs", "sha256sum", "sort"])
     for (const [how, tools] of [
       ["fails", failing(tool)],
-      ["gives nothing", silent(tool)],
+      ["exits with 0 but prints nothing", silent(tool)],
     ] as const) {
       it(`carry.sh fails and installs no Raft store when ${tool} ${how}`, () => {
         const script = new JobScript("carry.sh");

@@ -52,7 +52,7 @@ needs("Linux").describe("a file storage that differs from the manifest of its co
     );
 
   for (const [kind, write] of Object.entries(WRITES))
-    describe(`by an entry that a server may have ${kind} in spite of the fence`, () => {
+    describe(`by an entry that a server may have ${kind} in spite of the fence file`, () => {
       let written: Entries;
       beforeEach(() => {
         write(volume);
@@ -66,7 +66,7 @@ needs("Linux").describe("a file storage that differs from the manifest of its co
       });
 
       for (const [mode, rollback] of Object.entries({ DISCARD_WRITES, KEEP_WRITES }))
-        it(`keeps that difference in the rollback ${mode}, which repairs only another, damaged entry`, () => {
+        it(`keeps that difference in the rollback that ${mode === "KEEP_WRITES" ? "keeps" : "discards"} the writes, which repairs only another, damaged entry`, () => {
           volume.put("sys/policy/_default", "\0\0");
           volume.complete(rollback);
           assert.deepEqual([volume.fileEntries(), volume.raftEntries(ASIDE)], [written, carried]);
@@ -82,14 +82,14 @@ needs("Linux").describe("a file storage that differs from the manifest of its co
       });
     });
 
-  it("is copied again, and the verified Raft store of a run that crashed before it set the fence is kept", () => {
+  it("is copied again, and the verified Raft store of a run that crashed before it wrote the fence file is kept", () => {
     volume.write({ [`${KEEP}/promoting`]: "", [`${KEEP}/incoming/vault.db`]: volume.read("vault.db") });
     for (const path of ["vault.db", FENCE_FILE, ONE]) volume.removeEntry(path);
     volume.complete(CARRY);
     assert.deepEqual([supersededStores(), volume.has(ONE)], [[carried], false]);
   });
 
-  describe("while the fence is intact", () => {
+  describe("while the fence file is in place", () => {
     for (const [kind, damage] of Object.entries(DAMAGE))
       it(`is repaired from the verified Raft store, which stays unchanged, if an entry is ${kind}`, () => {
         damage(volume);
@@ -150,7 +150,7 @@ needs("Linux").describe("a file storage that differs from the manifest of its co
       assert.deepEqual([volume.raftEntries(), volume.fileEntries()], [carried, carried]);
     });
 
-    it("keeps the old server's last write in a rollback if step set-aside set the fence after that write", () => {
+    it("keeps the old server's last write in a rollback if step set-aside wrote the fence file after that write", () => {
       volume.removeEntry(FENCE_FILE);
       volume.put(ONE, entry("newer"));
       volume.complete({ script: "setOldRaftAside.sh", env: { MIGRATION: "this" } }, DISCARD_WRITES);
@@ -158,7 +158,7 @@ needs("Linux").describe("a file storage that differs from the manifest of its co
     });
   });
 
-  describe("without the fence, which earlier releases did not set during the copy", () => {
+  describe("without the fence file, which earlier releases did not write during the copy", () => {
     beforeEach(() => volume.removeEntry(FENCE_FILE));
 
     it("gets its empty entries back from Raft, and keeps the old server's new writes", () => {
@@ -193,11 +193,11 @@ needs("Linux").describe(
     const NAME = "logical/m1/_CORP\\nina\\c";
 
     for (const [toolset, tools] of [
-      ["GNU's tools", {}],
-      ["the default tools", undefined],
+      ["this machine's own shell and tools", {}],
+      ["busybox's shell and tools (if installed)", undefined],
     ] as const)
       for (const isFenced of [true, false])
-        it(`is repaired with ${toolset}, ${isFenced ? "with" : "without"} the fence`, () => {
+        it(`is repaired by the rollback that keeps the writes, run with ${toolset}, if the fence file is ${isFenced ? "in place" : "missing"}`, () => {
           const volume = new FakeVolume();
           volume.put(NAME, entry("user"));
           const carried = volume.fileEntries();

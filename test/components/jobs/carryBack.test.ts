@@ -65,7 +65,7 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
     assert.equal(script.read("auth/a1/_domain\\user"), "raft\n");
   });
 
-  it("moves the Raft store and the old, still fenced file storage aside instead of deleting them", () => {
+  it("moves the Raft store and the old file storage, which keeps its fence file, aside instead of deleting them", () => {
     const script = served();
     script.succeeds(RAFT);
     assert.equal(script.read(`${ASIDE}/vault.db`), "a server has run here");
@@ -147,7 +147,12 @@ printf '%s\n' '[INFO]  copied key: path="auth/a1/domain\\user"' >&2`;
       `mkdir $WORK/probe; ${CANCELED}`,
       {},
     ],
-    ["a mount was added after the trial", 26, fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]), {}],
+    [
+      "a mount was added after the rollback's trial migration",
+      26,
+      fromRaft([...KEYS, ...OPENED, "core/mounts/m2"]),
+      {},
+    ],
     ["the volume is full", 24, RAFT, { df: df(2000) }],
     [
       "the volume returns different bytes than were written",

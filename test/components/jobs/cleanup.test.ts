@@ -114,7 +114,7 @@ needs("Linux").describe("cleanup.sh", () => {
     "old-raft": `${KEEP}/old-raft/vault.db`,
     "rolled-back-files": `${ASIDE}/deleted-on-raft/custom/_key`,
   }))
-    it(`keeps ${path}, and reports it as ${kind}`, () => {
+    it(`does not delete the file ${path}, and reports a leftover of the kind "${kind}"`, () => {
       carry.succeeds(COPYING_BAO);
       script.put(path, "x");
       assert.deepEqual([script.succeeds(NO_BAO).result["left"], script.has(path)], [[kind], true]);

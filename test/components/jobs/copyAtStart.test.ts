@@ -23,7 +23,7 @@ needs("Linux").describe("the init container that copies the data to Raft", () =>
     volume.complete(GUARD);
   });
 
-  it("copies and fences the file storage, and leaves nothing in the server's memory", () => {
+  it("copies the file storage, locks it with the fence file, and leaves nothing in the server's memory", () => {
     assert.equal(volume.complete(COPY_AT_START)["entries"], 5);
     assert.deepEqual([volume.raftEntries(), volume.has(FENCE_FILE)], [volume.fileEntries(), true]);
     assert.deepEqual(readdirSync(join(volume.dir, "work")), []);
@@ -54,7 +54,7 @@ needs("Linux").describe("the init container that copies the data to Raft", () =>
     assert.match(output, /could not be copied to Raft: .*empty[^]*has deleted none of your data/);
   });
 
-  it("works on the disk after a first attempt that ran out of memory", () => {
+  it("uses a work folder on the disk after a first attempt that ran out of memory", () => {
     const bao = `grep -qF '"${volume.disk}/work/raft"' "\${3#*=}" || kill -9 $$\n${STORING_BAO}`;
     assert.match(volume.job(COPY_AT_START, bao).output, /could not be copied to Raft: .* \(killed\)\./);
     assert.deepEqual(readdirSync(volume.disk), ["unfinished"]);

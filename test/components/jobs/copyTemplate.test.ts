@@ -48,7 +48,7 @@ describe("the pod template with the init container that copies the data", () => 
       assert.ok(names.includes(name), name);
   });
 
-  it("can be restored exactly, and does not count as drift", () => {
+  it("gives exactly the original StatefulSet once that container is removed, and does not count as drift", () => {
     const live = {
       ...SET,
       spec: { ...SET.spec, template },
@@ -107,26 +107,31 @@ describe("the pod template with the init container that copies the data", () => 
   });
 
   const cases: Record<string, { change?: (folder: string) => void; pod?: string; copies?: true }> = {
-    "in the first pod": { copies: true },
-    "in a follower": { pod: "openbao-10" },
-    "with the old config": { change: (folder) => writeFileSync(join(folder, "config"), "file") },
+    "in openbao-0, if the scripts and the server config are the prepared ones": { copies: true },
+    "in a follower's pod": { pod: "openbao-10" },
+    "if the server config is the old one, for file storage": {
+      change: (folder) => writeFileSync(join(folder, "config"), "file"),
+    },
     "once the scripts are deleted": { change: (folder) => rmSync(join(folder, "copyAtStart.sh")) },
-    "with other scripts": {
+    "if the scripts differ from the prepared ones": {
       change: (folder) => writeFileSync(join(folder, "copyAtStart.sh"), "echo copies too"),
     },
   };
   for (const [when, { change, pod = "openbao-0", copies }] of Object.entries(cases))
-    needs("Linux").it(`${copies ? "copies" : "lets the server start without a copy"} ${when}`, () => {
-      const folder = tempFolder("copy-command");
-      const files = { [join(folder, "copyAtStart.sh")]: "echo copies", [join(folder, "config")]: "raft" };
-      for (const [path, text] of Object.entries(files)) writeFileSync(path, text);
-      change?.(folder);
-      const env = { PATH: process.env["PATH"], POD_NAME: pod, CHECKSUMS: checksums(files) };
-      const output = execFileSync("sh", ["-c", COPY_COMMAND.replace("/job/", "./")], {
-        cwd: folder,
-        env,
-        encoding: "utf8",
-      });
-      assert.match(output, copies ? /^copies\n$/ : /^Nothing is copied/);
-    });
+    needs("Linux").it(
+      `has an init container that ${copies ? "runs the copy script" : "skips the copy and lets the server start"} ${when}`,
+      () => {
+        const folder = tempFolder("copy-command");
+        const files = { [join(folder, "copyAtStart.sh")]: "echo copies", [join(folder, "config")]: "raft" };
+        for (const [path, text] of Object.entries(files)) writeFileSync(path, text);
+        change?.(folder);
+        const env = { PATH: process.env["PATH"], POD_NAME: pod, CHECKSUMS: checksums(files) };
+        const output = execFileSync("sh", ["-c", COPY_COMMAND.replace("/job/", "./")], {
+          cwd: folder,
+          env,
+          encoding: "utf8",
+        });
+        assert.match(output, copies ? /^copies\n$/ : /^Nothing is copied/);
+      },
+    );
 });

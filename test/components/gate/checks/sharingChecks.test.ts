@@ -212,7 +212,11 @@ describe("the check shared-files (F121)", () => {
   });
 
   for (const [title, observed, outcome] of [
-    ["only warns if release 1.4.0 has made the commits, which wait for their merge", { branch: "b" }, "WARN"],
+    [
+      "only warns if release 1.4.0 of this program has made the commits, which wait for their merge",
+      { branch: "b" },
+      "WARN",
+    ],
     ["only warns if the shared file has been committed already", { branch: "b", files: [BASE] }, "WARN"],
     [
       "blocks if an earlier run committed to a patch, and this run would edit the shared file",

@@ -89,7 +89,7 @@ describe("the Helm values that the migration sets for the Services", () => {
     assert.deepEqual(await planned(withServices(raftFixture()).patch(RELEASE, resumed)), []);
   });
 
-  it("are shown before the question, also if an earlier release has passed stage replicas", async () => {
+  it("are listed among the changes that the user is asked to confirm, also if an earlier release has passed stage replicas", async () => {
     const fixture = withJournal(withServices(raftFixture()), [["passed-verify", "done"]]);
     const config = configOf({ stage: "land" });
     assert.deepEqual(await readChanges(fixture.kube, await fixture.readState(config), config), [

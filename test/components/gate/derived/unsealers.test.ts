@@ -21,7 +21,7 @@ describe("the list of Services that unsealers need", () => {
     ["openbao-0.openbao-internal", []],
     ["$FROM_A_SECRET", ALL],
   ] as const)
-    it(`is [${services.join(", ")}] for an unsealer that uses the host ${host}, before and after the migration`, async () => {
+    it(`${services.length > 0 ? `consists of ${services.join(", ")}` : "is empty"} for an unsealer that uses the host ${host}, before and after the migration`, async () => {
       for (const fixture of [standaloneFixture(), raftFixture()]) {
         const spec = job({ command: ["bao", "operator", "unseal", `-address=http://${host}:8200`] });
         fixture.kube.put(`${BATCH}/cronjobs/opener`, { spec: { suspend: true, jobTemplate: { spec } } });

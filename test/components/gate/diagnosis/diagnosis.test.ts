@@ -328,7 +328,7 @@ async function reportOf(fixture: GateFixture, values: Record<string, unknown>) {
 
 describe("the diagnosis", () => {
   for (const { title, plant, config = {}, state, served, says, commands } of CASES)
-    it(`is the gate's only finding, with the right remedy and the same in the status, for ${title}`, async () => {
+    it(`is the gate's only finding, has the right remedy, and is the same in the status, for ${title}`, async () => {
       const fixture = plant();
       const report = await reportOf(fixture, config);
       const { diagnosis } = report;

@@ -65,7 +65,7 @@ describe("the diagnosis of a server whose post-unseal setup fails", () => {
       assert.match((await statusIn(afterCutover(STARTING, health))).diagnosis.cause, cause);
   });
 
-  it("says on file storage that the server has sealed itself, and unseals it after the remedy", async () => {
+  it("says on file storage that the server has sealed itself, and prints the command unseal after the remedy", async () => {
     const { screen, diagnosis } = await statusIn(sealedOnFiles(auditFailure()));
     assert.equal(diagnosis.state, "sealed");
     assert.match(screen, /sealed itself again.* mkdir .* npm run unseal/);

@@ -32,7 +32,7 @@ describe("a server that hangs", () => {
   simulateTime();
 
   for (const n of [0, 1, 2])
-    it(`is named by the commands status and unseal, with the advice to delete its pod: openbao-${n}`, async () => {
+    it(`is named by the commands status and unseal, with the advice to delete its pod, if it is openbao-${n}`, async () => {
       const cluster = hang(threeVoters(), n);
       const { state, served, text, commands } = await screenOf(cluster.fixture);
       assert.deepEqual([state, served], ["hanging", true]);

@@ -49,7 +49,7 @@ function snippetFor(settings: object): Record<string, unknown> {
 describe("the remedy for an unmigrated server that has received another cluster's Helm values for Raft", () => {
   for (const [delivery, source, expected, place] of DELIVERIES)
     for (const state of ["breaks-on-restart", "empty"])
-      it(`overrides the values for this cluster only (${delivery}, ${state})`, async () => {
+      it(`says how to override the values for this cluster only, with delivery ${delivery}, if the server ${state === "empty" ? "has started empty on Raft" : "still runs on file storage"}`, async () => {
         const fixture = withSharedValues(source());
         const seen = await shown(state === "empty" ? empty(fixture, "raft") : fixture, { delivery });
         assert.deepEqual([seen.state, seen.commands], [state, expected]);
@@ -79,7 +79,7 @@ describe("the remedy for an unmigrated server that has received another cluster'
     assert.match(text, /ResourceSet would undo the patch.*fluxcd\.controlplane\.io\/reconcile=disabled/);
   });
 
-  it("pins the image for this cluster only, if the shared values also update to 2.7", async () => {
+  it("says to pin the image for this cluster only, if the shared values also update to 2.7", async () => {
     const { text } = await shown(withSharedValues(standaloneFixture(), "2.7.3"), { delivery: "flux" });
     assert.match(text, /For this cluster only, also pin .*server.image.tag to "2.4.0"/);
     assert.doesNotMatch(text, /In Git, for HelmRelease/);
@@ -97,7 +97,7 @@ describe("the remedy for an unmigrated server that has received another cluster'
     assert.match(findings, /values-match-store[^]*--patch-file file-storage\.yaml/);
   });
 
-  it("does not patch a HelmRelease that the cutover has paused", async () => {
+  it("has no command that patches a HelmRelease that the cutover has paused", async () => {
     const fixture = withJournal(withSharedValues(standaloneFixture()), [...UNTIL_BACKUP, ["pause", "done"]]);
     assert.deepEqual((await shown(fixture, { delivery: "flux" })).commands, [STATUS]);
   });

@@ -30,7 +30,7 @@ async function findings(fixture: GateFixture, values: Record<string, unknown> = 
 }
 
 for (const loopbackHasTls of [false, true])
-  describe(`a server with TLS only on ${loopbackHasTls ? "the loopback" : "the pod's address"}`, () => {
+  describe(`a server with TLS only on ${loopbackHasTls ? "the loopback address" : "the pod's address"}`, () => {
     const mixed = () =>
       serverWith(listener("127.0.0.1:8200", loopbackHasTls) + listener("POD_IP:8200", !loopbackHasTls));
     const unanswering = () => silent(mixed(), loopbackHasTls ? NOT_HTTP : NOT_TLS);

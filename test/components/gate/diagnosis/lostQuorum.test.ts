@@ -134,7 +134,7 @@ describe("the diagnosis of a lost quorum", () => {
     assert.doesNotMatch(text, RECOVERY);
   });
 
-  it("does not take a pod for held back if the probe will pass on the empty server before it", async () => {
+  it("does not say that an empty server keeps the later pods from starting if its readiness probe will pass", async () => {
     const { fixture } = leaderless("empty", "no pod", "no pod");
     const readinessProbe = { httpGet: { path: "/v1/sys/health?standbyok=true&uninitcode=204" } };
     const containers = [{ name: "openbao", readinessProbe }];
@@ -142,13 +142,13 @@ describe("the diagnosis of a lost quorum", () => {
     assert.doesNotMatch((await screenOf(fixture)).text, /HELD=/);
   });
 
-  it("offers no recovery for servers that are cut off", async () => {
+  it("offers no recovery if all servers have their data but cannot reach each other", async () => {
     const { state, text } = await screenWith(49, 49, 49);
     assert.equal(state, "cut-off");
     assert.doesNotMatch(text, RECOVERY);
   });
 
-  it("does not take a claim for lost if the claims cannot be read", async () => {
+  it("does not report a claim as lost if the claims cannot be read", async () => {
     const { fixture } = leaderless(49, "empty", "no claim");
     fixture.kube.fail("get", `${NS}/persistentvolumeclaims`, 403, "Forbidden");
     const { state, text } = await screenOf(fixture);
@@ -156,7 +156,7 @@ describe("the diagnosis of a lost quorum", () => {
     assert.match(text, /not known what claim data-openbao-2 /);
   });
 
-  it("takes a server that has joined, and is sealed again, for one with data", async () => {
+  it("counts a server that has joined, and is sealed again, as one with data", async () => {
     const { fixture } = leaderless(49, "sealed", "no claim");
     const { state } = await screenOf(withLog(fixture, 1, LOGS.redirectedToLostLeader + LOGS.joined));
     assert.equal(state, "no-leader");
@@ -167,7 +167,7 @@ describe("the diagnosis of a lost quorum", () => {
     assert.equal((await screenOf(cluster.fixture)).state, "sealed");
   });
 
-  it("advises a snapshot, and does not call the data intact, if every server is empty", async () => {
+  it("advises restoring a snapshot, and does not call the data intact, if every server is empty", async () => {
     const { state, text } = await screenWith("empty", "empty", "empty");
     assert.equal(state, "empty");
     assert.match(text, /restore a snapshot/);
@@ -185,7 +185,7 @@ describe("the diagnosis of a lost quorum", () => {
 
 describe("the command unseal without a quorum", () => {
   for (const follower of ["empty", "joining"] as const)
-    it(`leads to the recovery at once, and sends no key to a follower that is ${follower}`, async () => {
+    it(`fails at once with the advice for a lost quorum, and sends no key to a follower that is ${follower}`, async () => {
       const cluster = leaderless(49, follower, "no claim");
       await assert.rejects(unseal(cluster.command()), prints(/the quorum is lost[^]*SURVIVOR=openbao-0/));
       assert.deepEqual(cluster.events, []);

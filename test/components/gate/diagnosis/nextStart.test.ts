@@ -40,7 +40,7 @@ describe("an update to OpenBao 2.7 while no server answers", () => {
   };
   for (const [name, plant] of Object.entries(STATES))
     for (const update of [NEW_ON_FILES, NEW_ON_PEBBLE])
-      it(`is diagnosed, with the Helm revision to roll back to: ${name}, storage ${update[1]}`, async () => {
+      it(`is diagnosed, with the Helm revision to roll back to, for ${name}, if the new values select storage ${update[1]}`, async () => {
         const { text, commands } = await shown(plant(updated(helmFixture(), OLD, update)));
         assert.match(text, /OpenBao 2.7.3, which has no file storage.*data is intact.*do not initialise/i);
         assert.deepEqual(commands, rollBackTo(1));
@@ -84,14 +84,14 @@ describe("an image tag that names no exact version", () => {
   });
 
   for (const tag of ["latest", "2"])
-    it(`keeps every check from advising a restart of a working server while it is pending: ${tag}`, async () => {
+    it(`keeps every check from advising a restart of a working server while an update to the tag "${tag}" is pending`, async () => {
       const { findings } = await shown(outdated(updated(helmFixture(), OLD, [tag, "file"])));
       assert.match(findings, /Do not restart the server yet/);
       assert.doesNotMatch(findings, /delete pod/);
     });
 
   for (const tag of ["7c4a3f0", "812"])
-    it(`is not mistaken for a new major version: ${tag}`, async () => {
+    it(`is not mistaken for a new major version if it is "${tag}"`, async () => {
       const fixture = restartedWith(updated(helmFixture(), [tag, "file"]), tag);
       assert.doesNotMatch((await shown(crashing(fixture, "boom\n"))).text, /no file storage/);
     });
@@ -105,7 +105,7 @@ describe("a Raft store that was initialised beside the file storage", () => {
   }
   const RAFT: Version = ["2.4.0", "raft"];
 
-  it("is reported as a second store, with a Helm rollback, if stage backup found the data in file storage", async () => {
+  it("is reported as a second store, with the advice of a Helm rollback, if stage backup found the data in file storage", async () => {
     const { state, served, commands, problems } = await shown(withJournal(onRaft(OLD, RAFT), UNTIL_BACKUP));
     assert.deepEqual([state, served, problems], ["second-store", null, 1]);
     assert.deepEqual(commands.slice(0, 2), rollBackTo(1));

@@ -17,7 +17,7 @@ function restarted(end: Entries, unseal = "secret") {
 describe("a server on file storage that restarts after step stop has begun", () => {
   const ENDS: Record<string, Entries> = {
     refused: [["stop", "refused", { hazard: "F33" }]],
-    "found the pause broken": [["stop", "refused", { hazard: "F53" }]],
+    "found that the release is no longer paused": [["stop", "refused", { hazard: "F53" }]],
     failed: [["stop", "failed"]],
     died: [],
     "withdrawn the init container that copies the data": [
@@ -27,7 +27,7 @@ describe("a server on file storage that restarts after step stop has begun", () 
   };
   for (const [how, end] of Object.entries(ENDS))
     for (const unseal of ["secret", "people"])
-      it(`may be unsealed, with one command, if the step has ${how} (${unseal})`, async () => {
+      it(`gets the advice to unseal it with ${unseal === "secret" ? "the command unseal" : "the key holders' shares"} if the step has ${how}`, async () => {
         const { facts, config } = await restarted(end, unseal);
         const command = unseal === "secret" ? own("unseal") : unsealCommand("openbao-0", config);
         assert.deepEqual(commandsOf(requireOperable(facts, config).remedy), [command]);

@@ -117,7 +117,7 @@ describe("the gate's checks of the Git checkout (F69):", () => {
     assert.equal((await outcome("git-checkout", key)).outcome, "PASS");
   });
 
-  it("git-landing warns in the first stage of a file that stage land will refuse", async () => {
+  it("git-landing warns, already in the first stage, about a file that stage land will refuse", async () => {
     const row = await first();
     assert.equal(row.outcome, "WARN");
     assert.match(row.judgement.found, /^release\.yaml: the file has no HelmRelease openbao/);

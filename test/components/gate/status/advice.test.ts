@@ -60,11 +60,11 @@ describe("the status after the migration", () => {
     return statusOf(withJournal(fixture, passed), { delivery: "flux", stage: "land" });
   };
 
-  it("advises restart while pods lack the image that was applied", async () => {
+  it("advises the command restart while pods lack the image that was applied", async () => {
     assert.match(await afterApplying("2.7.3"), /2\.7\.3 has not reached openbao-0, openbao-1.*run restart/);
   });
 
-  it("advises restart if the pod template has changed but the image has not", async () => {
+  it("advises the command restart if the pod template has changed but the image has not", async () => {
     assert.match(await afterApplying("2.4.0"), /pod template has not reached openbao-0, .*run restart/);
   });
 
@@ -82,7 +82,7 @@ describe("the status after the migration", () => {
   });
 
   for (const mark of ["leader-only", "self-heal-off"])
-    it(`advises restart if an interrupted run left the annotation ${mark} on the Service, unless a run is in progress`, async () => {
+    it(`advises the command restart if an interrupted run left the annotation ${mark} on the Service, unless a run is in progress`, async () => {
       const cluster = new OperatedCluster();
       const annotations = { [`openbao-raft-migration/${mark}`]: "true" };
       cluster.fixture.kube.put(`${NS}/services/openbao`, { metadata: { annotations } });
@@ -93,7 +93,7 @@ describe("the status after the migration", () => {
       assert.doesNotMatch(await after(cluster), /An interrupted run|run restart/);
     });
 
-  it("advises unseal if the last pod that was replaced is not back yet", async () => {
+  it("advises the command unseal if the last pod that was replaced is not back yet", async () => {
     const cluster = new OperatedCluster();
     cluster.fixture.kube.drop(podPath(2));
     assert.match(await after(cluster), /waits for openbao-2.*run unseal/);

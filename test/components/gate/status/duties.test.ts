@@ -45,7 +45,7 @@ describe("the list of what the user must do after stage land", () => {
     ['bao operator unseal -address=http://openbao:8200 "$KEY"', /^Unseal every server/],
     ["sleep 1", /^Unseal every server/],
   ] as const)
-    it(`says who unseals the servers if the postStart hook is ${script}`, async () => {
+    it(`says to ${words.source.includes("Keep") ? "keep the postStart hook as the unsealer" : "unseal every server by other means"} if the postStart hook is ${script}`, async () => {
       const lifecycle = { postStart: { exec: { command: ["sh", "-c", script] } } };
       const containers = [{ name: "openbao", image: "openbao:2.4.0", lifecycle }];
       const fixture = landed().patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });

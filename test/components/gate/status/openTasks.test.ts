@@ -38,13 +38,13 @@ async function screenOf(fixture: GateFixture, values = {}): Promise<string> {
 }
 
 describe("the tasks that are still to do after stage land", () => {
-  it("take no line if everything is done", async () => assert.equal(await screenOf(finished()), ""));
+  it("print nothing if everything is done", async () => assert.equal(await screenOf(finished()), ""));
 
   it("are not listed before the migration is permanent", async () => {
     assert.equal(await screenOf(withJournal(raftFixture(), UNTIL_UNSEAL)), "");
   });
 
-  it("follow the duties on the last screen", async () => {
+  it("are printed after the user's permanent duties on the last screen of stage land", async () => {
     const fixture = finished();
     fixture.kube.drop(SNAPSHOTS);
     const config = configOf({ stage: "land" });
@@ -70,12 +70,17 @@ describe("the tasks that are still to do after stage land", () => {
     const agent = { containers: [{ image: "ghcr.io/openbao/openbao-snapshot-agent:0.3.0" }] };
     const other = `${SAVE.replace("save", "save -address=https://vault.other.svc:8200")}`;
     for (const [title, path, object, isListed] of [
-      ["unless the chart's agent takes them", SNAPSHOTS, cronJobOf(agent), false],
-      ["if the CronJob is suspended", SNAPSHOTS, cronJobOf(running(SAVE), { suspend: true }), true],
-      ["if the CronJob takes those of another server", SNAPSHOTS, cronJobOf(running(other)), true],
-      ["if the CronJob only prints the command", SNAPSHOTS, cronJobOf(running(`echo "Run ${SAVE}"`)), true],
+      ["unless the chart's snapshot agent takes them", SNAPSHOTS, cronJobOf(agent), false],
+      ["if the snapshot CronJob is suspended", SNAPSHOTS, cronJobOf(running(SAVE), { suspend: true }), true],
+      ["if the snapshot CronJob takes those of another server", SNAPSHOTS, cronJobOf(running(other)), true],
       [
-        "if only a Job takes one",
+        "if a CronJob only prints the snapshot command",
+        SNAPSHOTS,
+        cronJobOf(running(`echo "Run ${SAVE}"`)),
+        true,
+      ],
+      [
+        "if only a one-time Job takes a snapshot",
         `${BATCH}/jobs/once`,
         { spec: { template: { spec: running(SAVE) } } },
         true,
@@ -102,7 +107,7 @@ describe("the tasks that are still to do after stage land", () => {
       });
   });
 
-  it("include a monitor for all servers until there is one, and leave its manifest to the report", async () => {
+  it("include adding a Prometheus monitor for all servers until there is one, and leave its manifest to the report", async () => {
     const fixture = withChartMonitor(finished(), { storage: "raft" });
     const screen = await screenOf(fixture);
     assert.match(screen, /- Add a monitor: .* sealed server\. The report has the fix\.\n/);
@@ -137,7 +142,7 @@ describe("the tasks that are still to do after stage land", () => {
       [],
     ],
   ] as const)
-    it(`include the rule that the program asked for in the owning ${owner}, but not the user's own rule`, async () => {
+    it(`include removing the ${key} rule that the program asked for in the owning ${owner}, but not the user's own rule`, async () => {
       const fixture = finished();
       fixture.kube.put(APPLICATION, application({ automated: {} }, { ownerReferences }));
       const status = { resources: [{ kind: "Application", namespace: "argocd", name: "openbao" }] };
@@ -163,7 +168,7 @@ describe("the tasks that are still to do after stage land", () => {
     );
   });
 
-  it("include the copy of the keys until it is deleted, without the fingerprint in its name", async () => {
+  it("include deleting the copy of the key Secret while it exists, without printing the fingerprint in its name", async () => {
     const name = "openbao-unseal-kept-0123abcd";
     const fixture = finished(["key-proof", "done", { keyCopy: name }]).patch(`${NS}/secrets/${name}`, {
       data: {},

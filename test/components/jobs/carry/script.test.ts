@@ -18,7 +18,7 @@ needs("Linux").describe("carry.sh", () => {
   const promoted = () => script.has("vault.db");
   const incoming = () => script.has(".openbao-raft-migration/incoming");
 
-  it("puts the Raft store beside the fenced file storage, and reports how many entries it verified", () => {
+  it("puts the Raft store beside the file storage, which it locks with the fence file, and reports how many entries it verified", () => {
     const run = script.succeeds(COPYING_BAO);
     assert.equal(run.result["entries"], 5);
     assert.equal(run.result["copied"], 5);

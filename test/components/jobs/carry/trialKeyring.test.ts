@@ -29,7 +29,7 @@ function tried(witnesses: readonly string[] = []): JobScript {
   return script;
 }
 
-needs("Linux").describe("carry.sh, with the Raft TLS keyring that the trial created", () => {
+needs("Linux").describe("carry.sh, with the Raft TLS keyring that the trial migration created", () => {
   it("puts the TLS keyring into the Raft store, but not into the file storage or its manifest", () => {
     const script = tried();
     const { entries, copied, tables, keyrings } = script.succeeds(COPYING_BAO).result;

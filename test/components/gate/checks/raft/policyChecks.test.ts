@@ -171,7 +171,7 @@ describe("check server-egress (I10, F49)", () => {
       });
     }
 
-    it("leaves a deny rule that may match to the probe only if the policy can be copied", async () => {
+    it("leaves a deny rule that may match to the network probe if its policy is namespaced, and has an unknown outcome if it is cluster-wide", async () => {
       const spec = { egress: [dns, api], egressDeny: [{ toEntities: ["world"] }] };
       assert.match(await verdict(withCilium(CILIUM, spec)), /^NONE/);
       assert.match(await verdict(withCilium(CLUSTER_WIDE, spec)), /^UNKNOWN/);
@@ -191,7 +191,7 @@ describe("check server-egress (I10, F49)", () => {
 });
 
 describe("a policy that selects only some servers (F46)", () => {
-  it("passes if it opens the Raft ports itself", async () => {
+  it("passes the check policies-per-pod if it opens the Raft ports itself", async () => {
     const ingress = [{ from: [{ podSelector: SERVERS }], ports: [{ port: "http" }, { port: 8201 }] }];
     assert.match(
       await verdict(withPolicies({ podSelector: pod(0), ingress }), {}, "policies-per-pod"),
@@ -199,7 +199,7 @@ describe("a policy that selects only some servers (F46)", () => {
     );
   });
 
-  it("gets no policy openbao-raft, which would cut the other servers off", async () => {
+  it("does not make the program add the NetworkPolicy openbao-raft, which would cut the other servers off", async () => {
     const followers = {
       matchExpressions: [{ key: "apps.kubernetes.io/pod-index", operator: "NotIn", values: ["0"] }],
     };

@@ -26,7 +26,7 @@ const FAULTS: Readonly<Record<string, (fixture: GateFixture) => unknown>> = {
   "a missing pod": ({ kube }) => kube.drop(`${NS}/pods/openbao-2`),
 };
 
-describe("stage land on a degraded cluster", () => {
+describe("stage land, which requires a healthy Raft cluster,", () => {
   const land = { stage: "land" };
 
   for (const [fault, plant] of Object.entries(FAULTS)) {
@@ -50,7 +50,7 @@ describe("stage land on a degraded cluster", () => {
     });
   }
 
-  it("passes with three unsealed voters", async () =>
+  it("passes the check raft-healthy with three unsealed voters", async () =>
     assert.equal((await gateRow(raftFixtureAfter("verify"), "raft-healthy", land)).outcome, "PASS"));
 
   it("does not expect the followers that this run has yet to add", async () => {
@@ -66,7 +66,7 @@ describe("stage land on a degraded cluster", () => {
       assert.equal((await gateRow(fixture, id)).outcome, "FAIL", id);
   });
 
-  it("needs a valid token again for the cleanup", async () => {
+  it("needs a valid token again for the cleanup of the old file storage", async () => {
     const fixture = raftFixtureAfter("land");
     revokeToken(fixture);
     const row = await gateRow(fixture, "token-rights", { ...land, cleanup: { fileData: "data-openbao-0" } });

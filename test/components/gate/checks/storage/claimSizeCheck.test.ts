@@ -17,7 +17,7 @@ describe("check follower-claim-size", () => {
     assert.equal((await gateRow(withCapacity("data", "40Gi"), ID, { replicas: 1 })).outcome, "NONE");
   });
 
-  it("names a volume that is much larger than its request", async () => {
+  it("prints the Helm value for the real size of a volume that is much larger than its request", async () => {
     assert.match(await gateFindings(withCapacity("audit", "20Gi")), /auditStorage: \{ size: "20Gi" \}/);
   });
 

@@ -307,7 +307,7 @@ describe("delivery helm, if another tool may own the Helm release (I1)", () => {
     ['the program "addon-controller"', recordedBy("addon-controller")],
   ];
   for (const [tool, mark] of tools)
-    it(`is refused, and delivery external is accepted, if ${tool} applies the chart`, async () => {
+    it(`is refused with the finding "${tool} applies the chart", and delivery external is accepted`, async () => {
       const fixture = mark(helmFixture());
       const { outcome, found } = await fit(fixture);
       assert.deepEqual([outcome, found], ["FAIL", `${tool} applies the chart`]);

@@ -327,7 +327,7 @@ describe("the check initialisers", () => {
 });
 
 describe("an unsealer whose pods have the server's name and instance labels", () => {
-  it("passes the check before the cutover, because the NetworkPolicy openbao-raft will not select it", async () => {
+  it("passes the check unsealers before the cutover, because the NetworkPolicy openbao-raft will not select it", async () => {
     const fixture = standaloneFixture();
     plantLabelledUnsealer(fixture);
     assert.match((await judge(fixture)).line, /^PASS/);

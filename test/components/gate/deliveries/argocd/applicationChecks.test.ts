@@ -86,7 +86,7 @@ describe("the gate with delivery argocd", () => {
     assert.match(await gateFindings(fixture, FIRST_PREVIEW), /has no Helm\s+source[^]*delivery external/);
   });
 
-  it("advises to set that delivery if Argo CD deploys the server and the config still has the default", async () => {
+  it("advises to set delivery argocd if Argo CD deploys the server and the config still has the default", async () => {
     assert.match(await gateFindings(argocdSource()), /openbao-migration:delivery argocd/);
   });
 

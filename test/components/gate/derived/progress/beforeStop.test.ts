@@ -37,7 +37,7 @@ async function changedChecks(first: GateFixture, second: GateFixture, values: Re
   });
 }
 
-describe("the checks of a run that continues a cutover before the stop", () => {
+describe("the checks of a run that continues a cutover that was interrupted before or at step stop", () => {
   it("have the same outcomes as in the first run while the Raft values are not merged", async () => {
     assert.deepEqual(await changedChecks(beforeCutover(externalSource()), askedSource(), EXTERNAL), []);
   });
@@ -100,7 +100,7 @@ describe("the checks of a run that continues a cutover before the stop", () => {
   });
 
   for (const suspend of [true, false])
-    it(`do not block after a run died with values that Flux has not rendered (suspend: ${suspend})`, async () => {
+    it(`do not block after a run died with values that Flux has not rendered, if the HelmRelease is ${suspend ? "suspended" : "not suspended"}`, async () => {
       const fixture = withJournal(openPolicy(standaloneFixture()), [
         ...UNTIL_BACKUP,
         ["pause", "done"],
@@ -123,7 +123,7 @@ describe("the checks of a run that continues a cutover before the stop", () => {
     assert.equal((await gateRow(withoutRetain(merged()), "reclaim-policy", EXTERNAL)).outcome, "FAIL");
   });
 
-  it("do not block once the server is down, whether step stop or a restart has begun the outage", async () => {
+  it("do not block on the reclaim policy once the server is down, whether step stop or a restart has begun the outage", async () => {
     const stopped = withJournal(merged(), UNTIL_STOP).patch(STATEFUL_SET, { spec: { replicas: 0 } });
     stopped.kube.drop(`${NS}/pods/openbao-0`);
     for (const fixture of [stopped, crashing(merged(), "invalid database\n")]) {

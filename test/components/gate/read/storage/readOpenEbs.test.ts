@@ -6,7 +6,7 @@ for (const [driver, api, plural] of [
   ["zfs.csi.openebs.io", "zfs.openebs.io/v1", "zfsvolumes"],
   ["local.csi.openebs.io", "local.openebs.io/v1alpha1", "lvmvolumes"],
 ])
-  describe(`the first preview for a data volume of ${driver} (F37)`, () => {
+  describe(`the first preview for a data volume of OpenEBS's driver ${driver} (F37)`, () => {
     function cluster(volumeShared: string, classShared: string): GateFixture {
       const fixture = standaloneFixture();
       fixture.kube
@@ -20,7 +20,7 @@ for (const [driver, api, plural] of [
       return fixture;
     }
 
-    it("prints the patch for a volume that is not shared, whatever its StorageClass says today", async () =>
+    it("prints the patch that sets shared to yes on a volume that is not shared, whatever its StorageClass says today", async () =>
       assert.match(
         await gateFindings(cluster("no", "yes")),
         new RegExp(`-n storage patch ${plural}\\S+ pvc-1 .*"shared":"yes"`),

@@ -87,7 +87,7 @@ describe("the check volume-users, for backup tools that have no pod between two 
     assert.equal(await withHook({ pre: [{ exec: { command: SNAPSHOT } }] }), "none");
   });
 
-  it("names Velero's file system backup without an annotation", async () => {
+  it("names Velero's file system backup of the data volume even if no annotation asks for it", async () => {
     const { found } = await gateRow(addFileBackup(standaloneFixture()), "volume-users");
     assert.equal(found, "Velero copies the data volume (Backup daily)");
   });

@@ -72,7 +72,7 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     assert.doesNotMatch(screen + JSON.stringify(await viewOf(fixture)), /canary/);
   });
 
-  it("gets copies that run beside their server, are not suspended, and have their own ReadWriteOnce claims", async () => {
+  it("gets printed commands for copies that run beside their server, are not suspended, and have their own ReadWriteOnce claims", async () => {
     const placed = { nodeName: "node-1", affinity: { nodeAffinity: {} } };
     const [advice] = await adviceFor({
       [EXPORT]: cronJobOf(mounting(["audit-openbao-0", "archive", "shared"], "export", placed)),
@@ -106,12 +106,12 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     assert.deepEqual(await adviceFor({ ...one, [`${BATCH}/cronjobs/third`]: cronJobOf(onAudit(2)) }), []);
   });
 
-  it("is not excused by also taking a Raft snapshot", async () => {
+  it("is reported even if it also takes a Raft snapshot", async () => {
     const script = "bao operator raft snapshot save /tmp/a; cat /logs/audit.log";
     assert.equal((await adviceFor({ [EXPORT]: cronJobOf(onAudit(0, script)) })).length, 1);
   });
 
-  it("is not excused by the copies of another workload", async () => {
+  it("is reported even if another workload has a copy for each server", async () => {
     const copies = [0, 1, 2].map(
       (n) => [`${BATCH}/cronjobs/rotate-${n}`, cronJobOf(onAudit(n, "logrotate"))] as const,
     );
@@ -128,7 +128,7 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     daemonset: ownedBy("DaemonSet", "ship"),
     pod: {},
   }))
-    it(`is copied as a ${kind}, which is found through its pod`, async () => {
+    it(`is found through its pod, and gets a printed command that copies it, if it is a ${kind}`, async () => {
       const [advice] = await adviceFor({ [`${NS}/pods/ship`]: { metadata, spec: onAudit(0) } });
       assert.match(
         lineOf(advice!.commands[0]!),
@@ -136,7 +136,7 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
       );
     });
 
-  it("gets a link instead of a command if an operator owns it, or if it also mounts the data claim", async () => {
+  it("gets a link to the manual instead of a printed command if an operator owns it, or if it also mounts the data claim", async () => {
     const advice = await adviceFor({
       [`${NS}/pods/ship`]: { metadata: ownedBy("Collector", "ship"), spec: onAudit(0) },
       [EXPORT]: cronJobOf(mounting(["audit-openbao-0", "data-openbao-0"])),
@@ -148,7 +148,7 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     );
   });
 
-  it("gets copies that signal their own server, or no command if a ConfigMap names the first pod", async () => {
+  it("gets a printed command for a copy that signals its own server, or no command if a ConfigMap names the first pod", async () => {
     const script = "mv /logs/audit.log /logs/old; kubectl exec openbao-0 -- killall -HUP bao";
     const [inline] = await adviceFor({ [EXPORT]: cronJobOf(onAudit(0, script)) });
     assert.match(lineOf(inline!.commands[0]!), /\| sed -E .*openbao-1/);
@@ -168,12 +168,12 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
     assert.deepEqual(mounted!.commands, []);
   });
 
-  it("gets a name for its copy that a CronJob may have", async () => {
+  it("gets a printed command that shortens the copy's name to the 52 characters that a CronJob may have", async () => {
     const [advice] = await adviceFor({ [`${BATCH}/cronjobs/${"x".repeat(52)}`]: cronJobOf(onAudit(0)) });
     assert.equal(at(patchOf(advice!.commands[0]), "metadata", "name"), `${"x".repeat(50)}-1`);
   });
 
-  it("is no finding with one replica, as a sidecar, or as the pod of a Job", async () => {
+  it("is not reported with one replica, as a sidecar, or as the pod of a Job", async () => {
     assert.deepEqual(await adviceFor({ [EXPORT]: cronJobOf(onAudit(0)) }, 1), []);
     const initContainers = [{ name: "ship", restartPolicy: "Always", volumeMounts: [{ name: "audit" }] }];
     const objects = {
@@ -185,10 +185,10 @@ describe("a workload that mounts the first server's audit claim (I34)", () => {
   });
 });
 
-describe("a CronJob that reads the first server's audit log with kubectl", () => {
+describe("a CronJob that may read the first server's audit log with kubectl", () => {
   const READ = "kubectl exec openbao-0 -- cat /openbao/audit/audit.log";
 
-  it("gets copies in which only the pod's name is replaced", async () => {
+  it("gets printed commands for copies in which only the pod's name is replaced, and is not reported once they exist", async () => {
     const [advice] = await adviceFor({ [EXPORT]: running(READ) });
     const input = JSON.stringify([READ, "openbao-0", "openbao-0-token", "my-openbao-0"]);
     const output = execFileSync("sed", [...argsOf(advice!.commands[1], 1)], { input, encoding: "utf8" });
@@ -202,7 +202,7 @@ describe("a CronJob that reads the first server's audit log with kubectl", () =>
     assert.deepEqual(await adviceFor({ [EXPORT]: running(READ), ...Object.fromEntries(copies) }), []);
   });
 
-  it("is not copied for printing the server's log, and is not found for printing another pod's", async () => {
+  it("is reported without a command to copy it if it prints the server's log after other work, and is not reported if it prints another pod's log", async () => {
     const work = "kubectl exec openbao-0 -- bao write -f database/rotate-root/db";
     assert.deepEqual(await adviceFor({ [EXPORT]: running(`${work}; kubectl logs deploy/app`) }), []);
     const [advice] = await adviceFor({ [EXPORT]: running(`${work} || kubectl logs openbao-0`) });
@@ -214,7 +214,7 @@ describe("a CronJob that reads the first server's audit log with kubectl", () =>
       assert.match((await adviceFor({ [EXPORT]: running(script) }))[0]!.text, /of only one server/);
   });
 
-  it("is found in a ConfigMap, without a command, until the script goes through all pods", async () => {
+  it("is reported without a command to copy it if its script is in a ConfigMap, until that script loops over all pods", async () => {
     const withScript = (script: string): Promise<Advice[]> =>
       adviceFor({
         [`${NS}/configmaps/scripts`]: { data: { "run.sh": script } },
@@ -230,7 +230,7 @@ describe("a CronJob that reads the first server's audit log with kubectl", () =>
     assert.deepEqual(await withScript(`for n in 0 1 2; do ${READ.replace("-0", "-$n")}; done`), []);
   });
 
-  it("is not confused with one that reads another pod", async () =>
+  it("is not reported if it reads only the log of an unrelated pod", async () =>
     assert.deepEqual(await adviceFor({ [EXPORT]: running("kubectl logs postgres-0") }), []));
 });
 
@@ -241,7 +241,7 @@ describe("a backup of only the first server's audit claim", () => {
     `${CLAIMS}/audit-openbao-2`,
   ];
 
-  it("by VolSync gets copies with destinations of their own, and is reported until they exist", async () => {
+  it("by VolSync gets printed commands for copies with destinations of their own, and is reported until they exist", async () => {
     const source = (n: number): object => ({
       spec: { sourcePVC: `audit-openbao-${n}`, rclone: { rcloneDestPath: "bucket/logs/" } },
     });
@@ -283,7 +283,7 @@ describe("a backup of only the first server's audit claim", () => {
 });
 
 describe("the advice about users of the first server's data claim", () => {
-  it("has a command that stops each, also with one replica", async () => {
+  it("has a command that stops each of them, also with one replica", async () => {
     const advice = await adviceFor(
       {
         [EXPORT]: cronJobOf(onDataVolume(true)),
@@ -302,7 +302,7 @@ describe("the advice about users of the first server's data claim", () => {
     );
   });
 
-  it("does not remove Velero's whole list of volumes, which may name the audit volume", async () => {
+  it("has no command that removes Velero's whole list of volumes, which may name the audit volume", async () => {
     const metadata = { annotations: { "backup.velero.io/backup-volumes": "data,audit" } };
     const [advice, ...more] = await adviceFor({ [STATEFUL_SET]: { spec: { template: { metadata } } } });
     assert.match(advice!.text, /remove only data from that list/);

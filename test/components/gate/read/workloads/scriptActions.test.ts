@@ -14,7 +14,7 @@ describe("the search for Jobs that initialise OpenBao (I2)", () => {
     ["sh", "-c", "bao operator init -status=false"],
     ["sh", "-c", "curl -X PUT $BAO_ADDR/v1/sys/init"],
   ]) {
-    it(`matches the command ${JSON.stringify(command)}`, async () =>
+    it(`counts the container command ${JSON.stringify(command)} as initialising`, async () =>
       assert.equal(await runsInit(...command), true));
   }
 
@@ -26,7 +26,7 @@ describe("the search for Jobs that initialise OpenBao (I2)", () => {
     ["sh", "-c", "curl -s $BAO_ADDR/v1/sys/init | jq .initialized"],
     ["cat", "/keys/vault-init"],
   ]) {
-    it(`does not match the command ${JSON.stringify(command)}`, async () =>
+    it(`does not count the container command ${JSON.stringify(command)} as initialising`, async () =>
       assert.equal(await runsInit(...command), false));
   }
 });
