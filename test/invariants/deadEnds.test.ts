@@ -62,7 +62,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
   const moments = fc.sample(moment, { seed, numRuns: runs.length * MOMENTS, unbiased: true });
 
   for (const [index, run] of runs.entries())
-    it(`if run "${run.run}" fails at a random call (${run.delivery}, ${run.unseal}, ${run.statefulSet})`, async () => {
+    it(`if run "${run.run}" fails at a random call (delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
       const calls = await callsOf(run);
       for (const { kind, position, isAtWrite, ...afterwards } of moments.slice(
         index * MOMENTS,
@@ -91,7 +91,12 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
       /^rollback-compare: /,
       "the pod",
     ],
-    ["the guard keeps the server from starting", "rollback before the stop", /^rollback-values: /, "the pod"],
+    [
+      "the guard file keeps the server from starting",
+      "rollback before the stop",
+      /^rollback-values: /,
+      "the pod",
+    ],
     [
       "the Service has to route to the server on file storage again",
       "rollback with a narrowed Service",
@@ -176,7 +181,7 @@ describe("after a cutover that gave up halfway, the commands that `status` print
   const moments = fc.sample(moment, { seed, numRuns: cases.length * MOMENTS, unbiased: true });
 
   for (const [index, one] of cases.entries())
-    it(`if the obstacle was "${one.obstacle}" (${one.delivery}, ${one.unseal}, ${one.statefulSet})`, async () => {
+    it(`if it gave up because ${one.obstacle} (delivery: ${one.delivery}, unseal: ${one.unseal}, StatefulSet: ${one.statefulSet})`, async () => {
       const drawn = moments.slice(index * MOMENTS, (index + 1) * MOMENTS);
       for (const goesBack of IS_ALL ? [false, true] : [drawn[0]!.goesBack])
         await assertRecovers({ ...one, restart: drawn[0]!.restart, goesBack });
@@ -191,7 +196,7 @@ describe("after a cutover that gave up halfway, the commands that `status` print
     });
 });
 
-describe("if Pulumi needs OpenBao to open the stack", function () {
+describe("if Pulumi cannot open the stack while OpenBao is down, so that steps may have to run without Pulumi,", function () {
   this.timeout(300_000);
 
   const CUTOVER: Run = { run: "cutover", delivery: "helm", unseal: "key Secret", statefulSet: "OnDelete" };
@@ -208,11 +213,11 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
     Partial<Interruption>?,
   ])[] = [
     ["the old server is only sealed", "cutover", BEFORE_VALUES, "the pod"],
-    ["the guard keeps the old server from starting", "cutover", /^stop: create .*secrets$/, "the pod"],
+    ["the guard file keeps the old server from starting", "cutover", /^stop: create .*secrets$/, "the pod"],
     ["the server is sealed on Raft", "cutover", IN_COPY, "none"],
     ["the cutover has scaled the server to 0", "cutover", IN_COPY, "none", { statefulSet: "RollingUpdate" }],
     [
-      "the user goes back from there",
+      "the user rolls back after the server was scaled to 0",
       "cutover",
       IN_COPY,
       "none",
@@ -315,7 +320,7 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
       assert.equal((await user.status()).servers[0]?.storage, "file");
     }));
 
-  it("a takeover is offered if the user's old Helm values have taken the quorum from a server that still runs", () =>
+  it("a takeover of the migration by a new stack is offered if the user's old Helm values have taken the quorum from a server that still runs", () =>
     afterFault(
       {
         run: "discarding rollback of three nodes",
@@ -337,7 +342,7 @@ describe("if Pulumi needs OpenBao to open the stack", function () {
     }));
 
   for (const [when, step, refusal] of [
-    ["while the user reads the question", "", /no step was run/],
+    ["while the user is asked whether to run the steps", "", /no step was run/],
     ["while the steps run", "rollback-stop", /no server was stopped/],
   ] as const)
     it(`a server that is unsealed ${when} is not stopped`, () =>

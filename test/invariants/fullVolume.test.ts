@@ -35,7 +35,7 @@ needs("Linux").describe("a full or read-only data volume (hazard F33)", () => {
     });
 
     for (const where of ["canary", "core/leader", "backup.partial"])
-      it(`by cleanup.sh, if it cannot remove a path with "${where}" from a read-only volume`, () => {
+      it(`by cleanup.sh, if it cannot remove a path that contains "${where}" from a read-only volume`, () => {
         script = new JobScript("cleanup.sh");
         script.put(NAMED, "{}");
         const before = Object.assign(new JobScript("carry.sh"), { data: script.data });

@@ -100,7 +100,7 @@ describe("a change of the config key", () => {
       .map(({ id }) => id);
 
   for (const key of configSchema.keyof().options)
-    it(`${key} changes the input of exactly the steps that declare it`, () => {
+    it(`${key} changes the input of exactly the steps that declare that they read it`, () => {
       for (const [value, field] of CHANGES[key]) {
         const changed = changedBy(key, value);
         assert.deepEqual(changed, field === "all" ? [...STEPS.keys()] : declaring(field), field);

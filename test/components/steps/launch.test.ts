@@ -42,7 +42,7 @@ describe("the launcher, which runs the steps and the program from bundles of the
     return { status, stdout, stderr };
   }
 
-  it("runs a step by its name or by its path in the first release, from one bundle", () => {
+  it("runs a step from one bundle, given its name or the file path that the program's first release stored in the stack", () => {
     // Stacks of the first release have this path in their state. The file no longer exists.
     for (const [given, step] of [
       ["roll", "roll"],

@@ -97,7 +97,7 @@ class Cluster {
   }
 }
 
-describe("the failover test with a mount that is dead on the followers (F71)", () => {
+describe("the failover test with a mount that does not work on some or all servers (F71)", () => {
   simulateTime();
 
   async function broken(hasRecord = true): Promise<Cluster> {
@@ -105,7 +105,7 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
   }
 
   for (const deadPath of ["shelf/", "auth/door/"])
-    it(`refuses for ${deadPath}, hands the leadership back, and keeps the path out of the journal`, async () => {
+    it(`refuses if the mount ${deadPath} does not work on the followers, hands the leadership back, and keeps the path out of the journal`, async () => {
       const cluster = Object.assign(await broken(), { deadPath });
       const { message, remedy } = await cluster.refusal(failoverDrill);
       assert.match(message, /^openbao-1 cannot serve requests to 1 mount .* on to openbao-0.*\[F71\]$/);
@@ -135,7 +135,7 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
 
   for (const hasRecord of [true, false])
     for (const leader of ["openbao-0", "openbao-1"])
-      it(`refuses again while ${leader} leads, ${hasRecord ? "with" : "without"} a record from before the cutover`, async () => {
+      it(`refuses again in the next run while ${leader} leads, ${hasRecord ? "with" : "without"} a record of which mounts worked before the cutover`, async () => {
         const cluster = await broken(hasRecord);
         await cluster.refusal(failoverDrill);
         cluster.leader = leader;
@@ -148,19 +148,19 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
     assert.equal((await failoverDrill.act(cluster.context)).to, "openbao-1");
   });
 
-  it("passes without a word if the mount was dead before the cutover", async () => {
+  it("passes without a warning if the mount did not work before the cutover either", async () => {
     const cluster = await Object.assign(new Cluster(), { deadOn: PODS }).inventoried();
     await failoverDrill.act(cluster.context);
     assert.doesNotMatch(cluster.fixture.said.join("\n"), /F71/);
   });
 
-  it("only warns if the mount is dead on every server, and an earlier release has left no record", async () => {
+  it("only warns if the mount works on no server, and an earlier release has not recorded whether it worked before the cutover", async () => {
     const cluster = Object.assign(await broken(false), { deadOn: PODS });
     await failoverDrill.act(cluster.context);
     assert.match(cluster.fixture.said.join("\n"), /warning: openbao-1 has 1 mount .* not known whether/);
   });
 
-  it("only warns if the mount gives no clear answer", async () => {
+  it("only warns if the mount answers with an unspecific HTTP 500", async () => {
     const deadReply = { status: 500, body: { errors: ["internal error"] } };
     const cluster = Object.assign(await broken(), { deadReply });
     await failoverDrill.act(cluster.context);
@@ -168,7 +168,7 @@ describe("the failover test with a mount that is dead on the followers (F71)", (
   });
 });
 
-describe("a comparison with a mount that has died (F71)", () => {
+describe("the comparison of the content, if a mount has stopped working (F71),", () => {
   simulateTime();
 
   it("refuses directly after the cutover", async () => {
@@ -179,7 +179,7 @@ describe("a comparison with a mount that has died (F71)", () => {
     );
   });
 
-  it("does not pass in stage verify only because the first server leads again", async () => {
+  it("keeps refusing in stage verify until the mount works on the followers, even if openbao-0, on which it works, leads again", async () => {
     const cluster = Object.assign(await new Cluster().inventoried(), {
       deadOn: FOLLOWERS,
       leader: "openbao-1",

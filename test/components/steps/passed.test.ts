@@ -81,7 +81,7 @@ describe("step passed-STAGE", () => {
     [["resume", "inventory-harden"], true],
     [["pause"], true],
   ] as const)
-    it(`${isKept ? "keeps" : "removes"} the inventories in stage harden after ${steps.join(", ")}`, async () => {
+    it(`${isKept ? "keeps" : "removes"} the inventories in stage harden if the journal records these steps as done, in this order: ${steps.join(", ")}`, async () => {
       const fixture = new StepFixture("passed-harden");
       const path = `${SECRETS}/openbao-raft-migration-inventory-harden`;
       fixture.kube.put(path, {});
@@ -125,7 +125,7 @@ describe("step passed-STAGE", () => {
     [undefined, ["network-probe"]],
     [{ nodeSubnets: ["10.0.0.0/24"], nodes: ["10.0.0.1"] }, ["talos-firewall", "network-probe"]],
   ] as const) {
-    it(`requires exactly the steps that the config selects for the stage: ${steps.join(", ")} (F64)`, async () => {
+    it(`requires exactly the steps that the config selects for stage network, which ${talos === undefined ? "without" : "with"} the setting talos are: ${steps.join(", ")} (F64)`, async () => {
       const config = configOf(talos === undefined ? {} : { talos });
       const seen = await recordResources(
         false,

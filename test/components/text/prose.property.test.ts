@@ -4,7 +4,7 @@ import wrapAnsi from "wrap-ansi";
 import { prose } from "../../../components/text/prose";
 import { propertyRuns } from "../../support/propertyRuns";
 
-describe("prose", () => {
+describe("the function prose, which wraps text for the terminal,", () => {
   it("breaks plain words into the same lines as wrap-ansi", () => {
     const words = fc.array(fc.string({ unit: "grapheme-ascii", minLength: 1 }), { maxLength: 8 });
     const columns = fc.oneof(

@@ -41,7 +41,7 @@ describe("a failure between the apply of the values for Raft and the stop of the
     assert.equal(await rendersRaft(context), true);
   });
 
-  it("leaves the guard on the volume, and step rollback-values removes it and then has nothing more to do", async () => {
+  it("is followed by a step rollback-values that removes the guard file from the volume, and has nothing to do the second time", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("rollback-values")))
       .release(RAFT_VALUES, true)
       .rendered("raft");

@@ -38,7 +38,7 @@ describe("a pod's reference to the old unseal key that stage harden cannot remov
     "a sidecar": { containers: [SERVER, helper("unseal-key")] },
     "an init container": { initContainers: [helper("unseal-key")] },
   }))
-    it(`makes step remove-old-key refuse and leave the key in its Secret (${what})`, async () => {
+    it(`makes step remove-old-key refuse and leave the key in its Secret, if the reference is in ${what}`, async () => {
       const { fixture, context } = await withPodTemplate(spec);
       await refuses(runPhases(removeOldKey, context), "F92", /(volume|container) "\w+"/, /run restart/);
       assert.deepEqual(fixture.kube.writesTo(`${SECRETS}/${name}`), []);

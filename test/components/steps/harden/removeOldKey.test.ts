@@ -97,7 +97,7 @@ describe("step remove-old-key (F26)", () => {
   }
 
   for (const [form, init] of Object.entries(initOutputs(SHARES, TOKEN)))
-    it(`removes the key shares from a stored output of "bao operator init", and keeps the token in it (${form})`, async () => {
+    it(`removes the key shares from a stored output of "bao operator init", and keeps the token in it (output format: ${form})`, async () => {
       const { text, kept } = await removedFrom({ init }, "init", "init");
       assert.deepEqual(kept, SHARES.map(hexOf));
       assert.doesNotMatch(text.replace(TOKEN, ""), /[\w+/\\]{30}/);

@@ -23,8 +23,8 @@ function deposed(ctx: AnyContext, lost: (read: number) => boolean, answer: objec
   return { ...ctx, bao };
 }
 
-describe("an election while the content is compared (F42, F48)", () => {
-  it("ends no run: the node that leads then is read from the beginning", async () => {
+describe("the comparison of the content, if a leader election happens during it (F42, F48),", () => {
+  it("starts again with the new leader, and succeeds", async () => {
     const { context, said } = await comparing();
     const { result, observed } = await runPhases(
       compareStep("compare-verify"),
@@ -34,7 +34,7 @@ describe("an election while the content is compared (F42, F48)", () => {
     assert.equal(said.filter((line) => line.includes("is no longer the active node")).length, 1);
   });
 
-  it("is no entry that cannot be read: a standby without a leader answers 500 to each", async () => {
+  it("starts again, and reports no lost entry, if a standby without a leader answers every read with HTTP 500", async () => {
     const { context, said } = await comparing();
     const isNoticed = () => said.some((line) => line.includes("is no longer the active node"));
     const leaderless = deposed(context, () => !isNoticed(), NO_LEADER);
@@ -43,7 +43,7 @@ describe("an election while the content is compared (F42, F48)", () => {
     assert.ok(isNoticed());
   });
 
-  it("is noticed though the old leader, a standby now, answers each read itself, as OpenBao 2.5 does", async () => {
+  it("notices the election even if the former leader still answers every read as a standby, as OpenBao 2.5 does", async () => {
     const { context, said } = await comparing();
     const isNoticed = () => said.some((line) => line.includes("is no longer the active node"));
     let looks = 0;
@@ -57,7 +57,7 @@ describe("an election while the content is compared (F42, F48)", () => {
     assert.deepEqual([result, isNoticed()], ["done", true]);
   });
 
-  it("stops a run in which no leader stays, and says what to do", async () => {
+  it("fails with advice once the leader has changed four times", async () => {
     const { context, said } = await comparing();
     const always = deposed(context, () => true);
     await assert.rejects(

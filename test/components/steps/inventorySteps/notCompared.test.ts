@@ -12,8 +12,8 @@ import { refuses } from "../../../support/refuses";
 
 const NOT_COMPARED = /Not compared through the API: the content of 1 mount or path \(cloud\)/;
 
-describe("a mount whose content no reader here knows (F23)", () => {
-  it("is told by number and type, never by its path, in the log and in the facts that the report shows", async () => {
+describe("a mount of a type whose content the inventory cannot read (F23)", () => {
+  it("is reported as not compared, by count and type but never by its path, in the log and in the step's result", async () => {
     const { context, said } = await comparing();
     const { observed } = await runPhases(compareStep("compare-verify"), context);
     assert.deepEqual(
@@ -24,17 +24,17 @@ describe("a mount whose content no reader here knows (F23)", () => {
     assert.ok(!JSON.stringify([observed, said]).includes("cloud/"));
   });
 
-  it("is told before the cutover, too, when the inventory is taken", async () => {
+  it("is already reported as not compared when an inventory is taken", async () => {
     const { context, said } = await comparing();
     await inventoryStep("inventory-restored", "restored", "moved").act(context);
     assert.ok(said.some((line) => NOT_COMPARED.test(line)));
   });
 });
 
-describe("tokens and leases after the move (F23)", () => {
+describe("the comparison of tokens and leases after the migration (F23)", () => {
   const COUNTS = ["tokensBefore", "tokensAfter", "leasesBefore", "leasesAfter"];
 
-  it("are counted, and fewer than before are no finding: they expire", async () => {
+  it("records their counts, and does not warn of one token fewer, because tokens expire", async () => {
     const { context, said } = await comparing((content) => (content.tokens = ["a"]));
     const { observed } = await runPhases(compareStep("compare-verify"), context);
     assert.deepEqual(
@@ -44,13 +44,13 @@ describe("tokens and leases after the move (F23)", () => {
     assert.ok(!said.some((line) => /token|lease/.test(line)));
   });
 
-  it("stop the comparison where no token is listed: the one in use would be", async () => {
+  it("refuses if the server lists no token, because at least the token in use must be listed", async () => {
     const { context } = await comparing((content) => (content.tokens = []));
     await refuses(runPhases(compareStep("compare-verify"), context), "F23", /lists no token, but listed 2 /);
     assert.equal(await context.journal.done("compare-verify"), undefined);
   });
 
-  it("are warned of where no lease is left, and stop nothing: all may have expired", async () => {
+  it("only warns if no lease is left, because all of them may have expired", async () => {
     const { context, said } = await comparing((content) => (content.leases = []));
     const { result, observed } = await runPhases(compareStep("compare-verify"), context);
     assert.deepEqual([result, observed["leasesBefore"], observed["leasesAfter"]], ["done", 1, 0]);
@@ -71,7 +71,7 @@ describe("tokens and leases after the move (F23)", () => {
     return fixture;
   }
 
-  it("are warned of, in the log and the journal, where one in ten is left or fewer", async () => {
+  it("warns, in the log and in the step's result, if at most a tenth of the tokens or leases is left", async () => {
     const { context, said } = await after({ tokens: 20, leases: 900 }, ["a", "b"]);
     const { observed } = await runPhases(compareStep("compare-verify"), context);
     const warnings = said.filter((line) => line.startsWith("warning: "));
@@ -82,7 +82,7 @@ describe("tokens and leases after the move (F23)", () => {
     assert.deepEqual(observed["warnings"], warnings);
   });
 
-  it("stop the comparison where of many tokens only the one in use is left, until somebody says that they ran out", async () => {
+  it("refuses if only the token in use is left of many, unless inventory.volatile lists the tokens", async () => {
     const { context } = await after({ tokens: 5000, leases: 1 }, ["own"]);
     const run = (input: object) =>
       runPhases(compareStep("compare-verify"), { ...context, input: { ...context.input, ...input } });
@@ -93,17 +93,17 @@ describe("tokens and leases after the move (F23)", () => {
     assert.equal((await run({ volatile: [TOKENS] })).result, "done");
   });
 
-  it("may run out after the inventory of a new store: those of its Jobs, or of a snapshot", async () => {
+  it("passes after a reseed even if only the token in use is left, because the tokens of the reseed's Jobs may expire", async () => {
     const { context } = await after({ tokens: 20, leases: 1 }, ["own"], "reseeded");
     const input = { ...context.input, method: MIGRATION_METHODS.reseed };
     assert.equal((await runPhases(compareStep("compare-verify"), { ...context, input })).result, "done");
   });
 });
 
-describe("what differs minutes after the stop, with the other writers paused (F23)", () => {
+describe("an item that has changed since the inventory of the cutover (F23)", () => {
   const rewrite = (content: ModelContent) => (content.policies["default"] = 'path {"other"}');
 
-  it("stops the cutover where no client writes it, and says how to let it go", async () => {
+  it("makes step compare-cutover refuse if it is a policy, which clients do not write, until inventory.accepted has its id", async () => {
     const { context, said } = await comparing(rewrite);
     await assert.rejects(
       runPhases(compareCutover, context),
@@ -117,7 +117,7 @@ describe("what differs minutes after the stop, with the other writers paused (F2
     assert.deepEqual([observed["changed"], observed["excused"]], [0, 1]);
   });
 
-  it("is told and stops nothing where clients write it, nor in stage verify, days later", async () => {
+  it("is only counted as changed if it is a secret in step compare-cutover, or a policy in stage verify", async () => {
     const written = await comparing((content) => (content.kv1["top"] = { n: 2 }));
     assert.equal((await runPhases(compareCutover, written.context)).observed["changed"], 1);
     const later = await comparing(rewrite);

@@ -11,14 +11,14 @@ describe("a comparison with the inventory of the cutover", () => {
     assert.equal((await runPhases(step(), context)).observed["decrypted"], 1);
   });
 
-  it("stops at a transit key that decrypts them to something else", async () => {
+  it("refuses if a transit key decrypts an old ciphertext to a different plaintext", async () => {
     const { context, said } = await comparing((content) => (content.transitMaterial = "other"));
     await assert.rejects(runPhases(step(), context), /^Refused: found 0 items lost and 1 older/);
     assert.ok(said.some((line) => /^regressed: transit-key item \S{8}: an old ciphertext/.test(line)));
     assert.match(said.at(-1)!, /^Compared \d+ items: 0 lost, 1 older than before\.$/);
   });
 
-  it("goes on without a transit key whose one id is accepted", async () => {
+  it("refuses if a transit key is lost, and passes once inventory.accepted has its id", async () => {
     const { context, said } = await comparing((content) => delete content.transit["k1"]);
     await assert.rejects(runPhases(step(), context), /^Refused: found 1 item lost and 0 older/);
     const [id = ""] = said.flatMap((line) => /^lost: transit-key item (\S{8}):/.exec(line)?.[1] ?? []);

@@ -76,7 +76,7 @@ describe("the removal of the old file storage (hazard F38)", () => {
     ["is empty", 29, { problem: "no-manifest" }, 0],
     ["is a clone of the old one", 0, { removed: 5 }, 5],
   ] as const)
-    it(`is done if the first volume was replaced by one that ${what}`, async () => {
+    it(`is done if the volume of openbao-0 was replaced by one that ${what}`, async () => {
       const fixture = jobsEnd(await (await healthy()).done("stop"), exitCode, facts);
       const metadata = { creationTimestamp: new Date(Date.now() + 60_000).toISOString() };
       fixture.kube.put("/api/v1/namespaces/openbao/persistentvolumeclaims/data-openbao-0", { metadata });

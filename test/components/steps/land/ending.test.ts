@@ -25,7 +25,7 @@ describe("step ending, which prints the final summary,", () => {
     assert.doesNotMatch(fixture.said.join("\n"), /no snapshot/);
   });
 
-  it("lists the volumes that would be deleted with their claims, the missing snapshot and the link about 2.7 (hazard F38)", async () => {
+  it("lists the volumes that would be deleted with their claims, warns that there is no snapshot, and links to the notes on upgrading to OpenBao 2.7 (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
       ["data", "Retain"],

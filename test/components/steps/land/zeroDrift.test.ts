@@ -320,7 +320,7 @@ describe("step zero-drift, which checks that the cluster runs what was landed (I
       assert.equal((await landed.run()).observed["differ"], 0);
     });
 
-    it("names a manifest with which the next upgrade would remove the followers", async () => {
+    it("reports the replica count if the manifest has one replica, because the next upgrade would remove the followers", async () => {
       landed.helm({ manifest: MANIFEST.replace("replicas: 3", "replicas: 1") });
       await landed.refused(/StatefulSet openbao spec\.replicas \(different\)/);
     });

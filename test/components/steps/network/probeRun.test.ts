@@ -167,7 +167,7 @@ describe("a port that is closed between the nodes", () => {
       ["out of one node only", (from: string) => from === "0", out],
       ["both ways", (from: string, to: string) => from === "0" || to === "0", `${out}; ${into}`],
     ] as const)
-      it(`stops the step with the port and direction until it is opened, for ${port} ${direction} (${row})`, () =>
+      it(`makes step network-probe refuse, with the port and direction, until it is opened, if port ${port} is closed ${direction} (${row})`, () =>
         holdsThenResumes(
           { drops: (from, to, at) => at === port && drops(from, to), resolves: true },
           new RegExp(`between the servers: ${found}\\. Ports`),
@@ -176,7 +176,7 @@ describe("a port that is closed between the nodes", () => {
 });
 
 describe("the DNS name by which a follower joins", () => {
-  it("stops the step while no node resolves it, and lets the step pass once it resolves (F49)", () =>
+  it("makes step network-probe refuse while no node resolves it, and lets the step pass once it resolves (F49)", () =>
     holdsThenResumes(
       { drops: () => false, resolves: false },
       /node-0 -> http:\/\/openbao-0\.openbao-internal:8200: no answer; node-1 -> .*\[F49\]$/,

@@ -12,7 +12,7 @@ import {
 import { guardOf } from "../../../support/fakes/jobsEnd";
 
 describe("step rollback-ask-values, when another tool applies the chart", () => {
-  it("waits for the old Helm values before anything is stopped, and fences the old file storage meanwhile (F40)", async () => {
+  it("waits for the old Helm values before anything is stopped, and has a Job put the fence file on the old file storage meanwhile (F40)", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     await fixture.done("ask-raft-values");
     fixture.onRaft();
@@ -25,7 +25,7 @@ describe("step rollback-ask-values, when another tool applies the chart", () => 
     [1, false],
     [3, true],
   ] as const)
-    it(`warns that the old values make OpenBao unavailable only if there are several nodes, here with ${nodes}`, async () => {
+    it(`${waits ? "warns" : "does not warn"} that the old values make OpenBao unavailable if the cluster has ${nodes === 1 ? "one node" : `${nodes} nodes`}`, async () => {
       const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied(nodes);
       await fixture.done("ask-raft-values");
       fixture.onRaft();
@@ -34,7 +34,7 @@ describe("step rollback-ask-values, when another tool applies the chart", () => 
       assert.equal(/OpenBao is NOT available until this run has ended/.test(fixture.said.join()), waits);
     });
 
-  it("removes the guard if the server never left its file storage", async () => {
+  it("removes the guard file, which prevents a start on Raft, if the server never left its file storage", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     await fixture.done("ask-raft-values");
     setTimeout(() => fixture.rendered("file"), 50);

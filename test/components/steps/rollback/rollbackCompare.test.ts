@@ -116,7 +116,7 @@ describe("the comparison after a rollback that keeps the writes", () => {
     assert.deepEqual([added, typesNotCompared], [0, "cloud, kv, transit"]);
   });
 
-  it("does not count the issuer of identity tokens as added, which no copy has", async () => {
+  it("does not count the issuer of identity tokens as added, although the inventory of the copied data lacks it", async () => {
     const ctx = await afterClientDelete();
     const mounts = { "GET sys/mounts": { "identity/": { type: "identity", uuid: "u", accessor: "a" } } };
     ctx.content.more = mounts;

@@ -5,8 +5,8 @@ import { jobsEnd, claimsOfJobs } from "../../../support/fakes/jobsEnd";
 import { CLAIM, moved, OLD_VALUES } from "../../../support/fixtures/rollbackFixture";
 import { findsDone, refusesToAct } from "../../../support/refuses";
 
-describe("the Jobs of a rollback", () => {
-  it("set aside the files on a follower's own volume, and record the claim's UID in the journal (hazard I33)", async () => {
+describe("the Job of step rollback-set-aside", () => {
+  it("runs on the follower's own volume, and the claim's UID is recorded in the journal (hazard I33)", async () => {
     const fixture = jobsEnd(new StepFixture("rollback-set-aside-1").release(OLD_VALUES), 0, { moved: 2 });
     fixture.kube.put(CLAIM, { metadata: { name: "data-openbao-1", uid: "u1" } });
     await fixture.run(rollbackSetAside);

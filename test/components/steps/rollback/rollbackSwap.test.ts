@@ -13,10 +13,10 @@ describe("step rollback-swap", () => {
   });
 });
 
-describe("the Jobs of a rollback", () => {
+describe("step rollback-swap, when it runs its Job,", () => {
   const begun = (step: string) => moved(step).wrote("rollback-begin", "act");
 
-  it("start on the volume of openbao-0 only after a leftover copy Job has been removed (hazard F22)", async () => {
+  it("starts it on the volume of openbao-0 only after a leftover copy Job has been removed (hazard F22)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 0, { aside: "t", moved: 2 });
     fixture.kube.put(`${JOBS}/openbao-raft-carry`, { metadata: { name: "openbao-raft-carry" } });
     const { observed } = await fixture.run(rollbackSwap);
@@ -31,13 +31,13 @@ describe("the Jobs of a rollback", () => {
     assert.deepEqual(claimsOfJobs(fixture), ["data-openbao-0"]);
   });
 
-  it("refuse where the file storage and Raft were both written to (hazard F68)", async () => {
+  it("refuses if the Job reports that both the file storage and Raft were written to (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 27, { problem: "both-have-been-live" });
     await assert.rejects(fixture.run(rollbackSwap), /each has data that the other lacks.*\[F68\]/);
     assert.equal(await fixture.context.journal.done("rollback-swap"), undefined);
   });
 
-  it("fail with the commands for staying on Raft, and the rollback can then be cancelled (hazard F68)", async () => {
+  it("refuses if the Job finds no keyring, prints the commands for staying on Raft, and lets the rollback be cancelled (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
     await fixture.wrote("rollback-stop", "act", { pods: ["openbao-0", "openbao-1", "openbao-2"] });
     // A second attempt found only the last pod.
@@ -47,13 +47,13 @@ describe("the Jobs of a rollback", () => {
     assert.equal(rollbackState(await fixture.context.journal.entries()).cancellable, "when-serving");
   });
 
-  it("fail with the command to scale back to three replicas even if somebody had already scaled the cluster to 0 (hazard F68)", async () => {
+  it("prints the command to scale back to three replicas after a failed Job, even if somebody had already scaled the cluster to 0 (hazard F68)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 22, { problem: "no-keyring" });
     for (const step of ["follower-1", "follower-2"]) await fixture.done(step);
     await refuses(fixture.run(rollbackSwap), "I18", /scale statefulset openbao --replicas=3/);
   });
 
-  it("recommend the rollback that keeps the writes if the old file storage is damaged (F18)", async () => {
+  it("recommends the rollback that keeps the writes if the old file storage is damaged (F18)", async () => {
     const fixture = jobsEnd(noServer(await begun("rollback-swap")), 37, { damagedEntries: 3 });
     await refuses(
       fixture.run(rollbackSwap),

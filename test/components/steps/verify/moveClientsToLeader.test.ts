@@ -116,7 +116,7 @@ describe("a planned change of leader", () => {
     ["act", "people", "FAIL"],
     ["done", "secret", "FAIL"],
   ] as const)
-    it(`lets the gate ignore a sealed standby only if the failover drill was interrupted and has the key: ${kind}, ${unseal}`, async () => {
+    it(`${outcome === "NONE" ? "lets the preflight check servers-unsealed ignore" : "leaves the preflight check servers-unsealed failing for"} a sealed standby if the failover drill ${kind === "act" ? "was interrupted" : "has finished"} and ${unseal === "secret" ? "the unseal key is in a Secret" : "key holders unseal the servers"}`, async () => {
       const fixture = withJournal(sealed(raftFixtureAfter("replicas"), "openbao-1"), [
         ...UNTIL_UNSEAL,
         ...["unseal-0", "follower-2", "apply-replicas", "passed-replicas"].map((id) => [id, "done"] as const),

@@ -3,16 +3,16 @@ import { compareRestarted } from "../../../../components/steps/verify/compareRes
 import { restartNodes } from "../../../../components/steps/verify/restartNodes";
 import { pausedOnRaft } from "../../../support/fixtures/stepContext";
 
-describe("a step of stage verify that release 0.1.0 did not have", () => {
+describe("of the steps of stage verify that release 0.1.0 did not have,", () => {
   for (const step of [restartNodes, compareRestarted]) {
-    it(`is still to be done before stage land, even if stage verify has passed: ${step.id}`, async () => {
+    it(`step ${step.id} is still to be done before stage land, even if stage verify has passed`, async () => {
       const fixture = pausedOnRaft(step.id);
       await fixture.done("passed-verify");
       assert.equal((await step.observe(fixture.context)).state, "todo");
     });
 
     for (const kind of ["act", "done"] as const)
-      it(`is skipped once step resume has the journal entry "${kind}": ${step.id}`, async () => {
+      it(`step ${step.id} is skipped once step resume has ${kind === "act" ? "begun" : "finished"}`, async () => {
         const fixture = pausedOnRaft(step.id);
         await fixture.wrote("resume", kind);
         assert.equal((await step.observe(fixture.context)).state, "done");

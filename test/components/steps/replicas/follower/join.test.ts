@@ -161,7 +161,7 @@ describe("step follower, if an earlier node was restarted or removed while the f
     assert.deepEqual(await firstActs("follower-1", 1), ["scale"]));
 });
 
-describe("step follower, when it prepares a new server's audit volume (I52),", () => {
+describe("step follower, when it prepares a new server (I52),", () => {
   simulateTime();
 
   /** Returns the audit logs whose folders a Job creates on the follower's audit volume. */
@@ -180,16 +180,16 @@ describe("step follower, when it prepares a new server's audit volume (I52),", (
     );
   };
 
-  it("creates the audit log's subfolder in a Job, because the server would create it with unusable permissions", async () =>
+  it("creates the audit log's subfolder on the audit volume in a Job, because the server would create it with unusable permissions", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/logs/a.log"), ["logs/a.log\n"]));
 
-  it("gets its folder also if the device was enabled through the API", async () =>
+  it("also creates the audit log's subfolder if the audit device was enabled through the API", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/logs/a.log", false), ["logs/a.log\n"]));
 
-  it("runs no Job if the audit log is at the root of the volume", async () =>
+  it("runs no Job if the audit log is at the root of the audit volume", async () =>
     assert.deepEqual(await madeFor("/openbao/audit/a.log"), []));
 
-  it("still runs once for a follower that the deployment tool started after stage land", async () => {
+  it("is still to be done, until the journal records it, for a voter that the deployment tool started after stage land", async () => {
     const fixture = twoPods(true);
     const state = async () => (await follower.observe(fixture.context)).state;
     assert.equal(await state(), "done");

@@ -116,7 +116,7 @@ describe("a run that is killed while it adds a follower (F1, F42)", () => {
   simulateTime();
 
   for (const fault of [undefined, "ends after joining"] as const)
-    it(`always leaves a leader, and the next run ends with three voters and no node marked as a non-voter (${fault ?? "no fault"})`, async () => {
+    it(`always leaves a leader, and the next run ends with three voters and no node marked as a non-voter, if the follower ${fault === undefined ? "is healthy" : "crashes after joining"}`, async () => {
       const diedAt = async (fence: number): Promise<boolean> => {
         const raft = new FollowerFixture();
         if (fault !== undefined) raft.faults.set("openbao-2", fault);
