@@ -33,7 +33,7 @@ describe("the notice that OpenBao is down", () => {
     ["stop", "roll", "unseal-0"],
     ["rollback-stop", "rollback-values", "rollback-unseal"],
   ] as const) {
-    it(`is logged with the status command before each step after ${stop}, until ${unseal} announces the end of the outage`, async () => {
+    it(`is logged with the status command before each step that follows step ${stop}, until step ${unseal} announces the end of the outage`, async () => {
       const fixture = await new StepFixture(stop).done(stop);
       assert.deepEqual(await run(fixture, between), [OUTAGE_BEGINS, "acting"]);
       assert.match(

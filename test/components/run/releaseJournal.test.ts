@@ -145,7 +145,7 @@ describe("a second OpenBao release in a namespace whose journal is from a first 
     ],
   ];
   for (const [title, state, ...parts] of STATES)
-    it(`classifies the other release's migration as ${state ?? "no obstacle"} if that ${title}`, async () => {
+    it(`classifies the other release's migration as ${state === "later" ? "later than its own" : (state ?? "no obstacle")} if that migration ${title}`, async () => {
       const { run, other } = await readReleaseJournal(withJournalOf(second(), ...parts).kube, OWN);
       assert.equal(other?.state, state);
       assert.equal(run?.entries.length, parts.find(([release]) => release === "openbao")?.[1].length ?? 0);
@@ -156,7 +156,7 @@ describe("a second OpenBao release in a namespace whose journal is from a first 
     assert.equal((await readJournalOf(kube, OWN)).length, ROLLED_BACK.length);
   });
 
-  it("does not get the first release's key Secret from init", async () => {
+  it("does not get the first release's key Secret from the init command", async () => {
     const fixture = withJournalOf(second(), ["first", LANDED]);
     assert.equal((await init(fixture)).keySecret?.name, "openbao-unseal");
     await storeSettingsOf("first", fixture);

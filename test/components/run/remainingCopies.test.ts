@@ -58,7 +58,7 @@ const kinds = (copies: readonly RemainingCopy[]): string[] =>
   copies.map(({ claim, kind }) => `${claim.at(-1)} ${kind}`);
 
 describe("the copies of the secrets that stay on the volumes", () => {
-  it("are the old file storage after one migration, with commands only after stage land, and none after the cleanup", () => {
+  it("consist of the old file storage after one migration, get removal commands only after stage land, and are no longer listed after the cleanup", () => {
     assert.deepEqual(
       copiesOf(MIGRATION).map(({ kind, commands }) => [kind, commands]),
       [["file-storage", []]],
@@ -73,7 +73,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
   it("do not include the backup copy that a migration still needs", () =>
     assert.deepEqual(copiesOf([["file-copy"]]), []));
 
-  it("include the followers' claims after a rollback, until they are gone or newer", () => {
+  it("include the followers' claims after a rollback, until those claims are deleted or replaced by newer ones", () => {
     const first = ["0 rolled-back", "0 backup", "0 rolled-back-files"];
     const entries = [...MIGRATION, ...ROLLBACK];
     assert.deepEqual(kinds(copiesOf(entries)), [...first, "1 follower", "2 follower"]);
@@ -81,7 +81,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
     assert.equal(remainingCopies(historyOf(entries), configOf(), undefined, { replicas: 1 }).length, 5);
   });
 
-  it("have no command while a rollback is unfinished", () => {
+  it("are listed without a removal command while a rollback is unfinished", () => {
     const copies = copiesOf([...MIGRATION, ...SWAP]);
     assert.deepEqual(kinds(copies), ["0 file-storage", "0 rolled-back"]);
     assert.deepEqual(
@@ -90,7 +90,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
     );
   });
 
-  it("never lead to deleting the claim of a follower that may run again", () => {
+  it("never come with a command that deletes the claim of a follower that may run again", () => {
     for (const step of ["ask-replicas", "follower-1"]) {
       const copies = copiesOf([...MIGRATION, ...ROLLBACK, [step, {}, "act"]]);
       assert.deepEqual(kinds(copies).slice(-2), ["1 rolled-back", "2 rolled-back"]);
@@ -98,7 +98,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
     }
   });
 
-  it("never lead to deleting a claim if the StatefulSet has that server, has none, or could not be read", () => {
+  it("never come with a command that deletes a claim if the StatefulSet includes that server, is scaled to 0, or could not be read", () => {
     const history = historyOf([...MIGRATION, ...ROLLBACK]);
     for (const replicas of [3, 0, undefined])
       assert.doesNotMatch(
@@ -107,7 +107,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
       );
   });
 
-  it("are what the cleanup has reported, and the Raft stores on the followers' original claims", () => {
+  it("consist, after the cleanup, of what it has reported as left, and of the Raft stores on the followers' original claims", () => {
     const cleaned: Entry[] = [...SECOND, ["cleanup-file-data", { left: ["rolled-back"] }]];
     assert.deepEqual(kinds(copiesOf(cleaned, claimsWith({ 2: { uid: "other" } }))), [
       "0 rolled-back",
@@ -131,7 +131,7 @@ describe("the copies of the secrets that stay on the volumes", () => {
     ["file", "old-files"],
     ["raft", "old-raft"],
   ] as const)
-    it(`include the old store on ${storage} of a restore or a reseed, but only after stage land`, () => {
+    it(`include the old ${storage} storage that a restore or a reseed has set aside, but only after stage land`, () => {
       const entries: Entry[] = [["set-aside", { storage }, "act"], ["set-aside"]];
       assert.deepEqual(copiesOf(entries), []);
       const lostKeys: Entry = ["init", { emptying: "x", aside: "2026" }, "act"];

@@ -17,7 +17,7 @@ function onRenewal({ kube }: StepFixture, work: () => unknown): void {
   });
 }
 
-describe("the renewal of the login, which can take two minutes,", () => {
+describe("the renewal of the Kubernetes login, which can take two minutes,", () => {
   keepEnvironment(WATCHER_FILE);
 
   it("comes before step stop checks for the last time that the terminal is open", async () => {
@@ -38,7 +38,7 @@ describe("the renewal of the login, which can take two minutes,", () => {
     assert.ok(applied.at(-1)! > applied[0]!, applied.join());
   });
 
-  it("comes before step rollback-stop looks for volumes to hold", async () => {
+  it("comes before step rollback-stop looks for volumes to keep attached during the outage", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
     fixture.statefulSet(1).pod("openbao-0", "uid-0");
     const readsClaims = () => /persistentvolumeclaims"/.test(JSON.stringify(fixture.kube.reads));

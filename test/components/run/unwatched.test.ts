@@ -49,18 +49,18 @@ describe("a run whose terminal has closed", () => {
   });
 
   for (const [title, step, observed, end, isOutage] of [
-    ["a refused stop", "stop", {}, ["stop", "refused", "F24"], false],
+    ["step stop has refused", "stop", {}, ["stop", "refused", "F24"], false],
     [
-      "a refused stop that has already prepared the copy in the pod",
+      "step stop has prepared the copy in the pod and then refused",
       "stop",
       { copiesInPod: true },
       ["stop", "refused", "F24"],
       true,
     ],
-    ["a failed stop", "stop", {}, ["stop", "failed", "F24"], true],
-    ["a refused rollback", "rollback-stop", {}, ["rollback-stop", "refused", "F24"], false],
+    ["step stop has failed", "stop", {}, ["stop", "failed", "F24"], true],
+    ["step rollback-stop has refused", "rollback-stop", {}, ["rollback-stop", "refused", "F24"], false],
     [
-      "a rollback-stop that refused because somebody ended the pause",
+      "step rollback-stop has refused because somebody ended the pause",
       "rollback-stop",
       {},
       ["rollback-stop", "refused", "F53"],

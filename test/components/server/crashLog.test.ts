@@ -75,7 +75,7 @@ describe("the timeout error for a server that does not start", () => {
     'Error parsing Seal configuration: Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": dial tcp 10.96.0.7:6443: connect: connection refused',
     'Error configuring seal "transit": Put "http://kms.kms.svc:6443/v1/transit/encrypt/unseal": EOF',
   ])
-    it(`says that the auto-unseal key is unreachable and the data intact (F24), if the log has: ${line.slice(0, 25)}`, async () => {
+    it(`says that the auto-unseal key is unreachable and the data intact (F24), if the log has "${line.split(":")[0]}"`, async () => {
       const more = "2026-12-22T07:44:58.094Z [INFO]  proxy environment\n".repeat(4);
       const fixture = crashing(`${line}\n${more}`);
       Object.assign(fixture.servers["openbao-0"]!.seal, { type: "transit", recovery_seal: true });

@@ -11,11 +11,11 @@ const adviceFor = (log: string) => adviseOnSetups(new Map([["openbao-1", failedS
 
 describe("the search for a failed post-unseal setup in a log", () => {
   for (const [format, log] of Object.entries({
-    "2.4.0": logs.auditFailure(undefined, "2.4.0"),
-    "2.6.2": logs.auditFailure(),
-    JSON: logs.AUDIT_FAILURE_IN_JSON,
+    "OpenBao 2.4.0": logs.auditFailure(undefined, "2.4.0"),
+    "OpenBao 2.6.2": logs.auditFailure(),
+    "a server that logs JSON": logs.AUDIT_FAILURE_IN_JSON,
   }))
-    it(`finds the error and the folder of an audit device in the format of ${format}`, () => {
+    it(`finds the error and the folder of an audit device in the log format of ${format}`, () => {
       const { lines, auditFolders } = failedSetupIn(log)!;
       assert.deepEqual(auditFolders, ["/openbao/trail"]);
       assert.match(lines.join("\n"), /^.*unable to open.*\n.*failed to setup audit table.*$/);

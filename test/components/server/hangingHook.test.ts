@@ -52,7 +52,7 @@ describe("a follower whose postStart hook hangs (F42)", () => {
   }
 
   for (const hasEvents of [true, false])
-    it(`is removed, and the message names the hook, ${hasEvents ? "with" : "without"} events`, async () => {
+    it(`is removed, and the message names the hook, ${hasEvents ? "with" : "without"} Kubernetes events for its pod`, async () => {
       const { raft, targets, message, remedy } = await fail({ hasEvents });
       assert.match(
         message,

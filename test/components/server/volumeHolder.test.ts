@@ -90,7 +90,7 @@ describe("the Job that keeps the server's volume attached during an outage", () 
     assert.equal(holder(), undefined);
   });
 
-  it("does not stop the cutover if creating it is forbidden", async () => {
+  it("is left out with a warning, instead of an error, if creating it is forbidden", async () => {
     const { kube, context, said } = serverOn();
     kube.fail("create", JOBS, 403, "Forbidden");
     await holdVolumes(context, "cluster");

@@ -94,7 +94,7 @@ describe("the stages rollback and cleanup", () => {
     assert.equal(stageName("cutover", [...once, ...once]), "cutover-try-3");
   });
 
-  it("stop the server in a rollback before any file is moved, and compare before they resume", () => {
+  it("stop the server in a rollback before any file is moved, and compare the data before they resume what was paused", () => {
     const plan = stepsForConfig(configOf({ rollback: true })).filter((step) => step.stage === "rollback");
     const ids = plan.map((step) => step.id);
     assert.ok(ids.indexOf("rollback-stop") < ids.indexOf("rollback-swap"));

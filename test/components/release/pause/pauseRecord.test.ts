@@ -131,7 +131,7 @@ describe("the steps, if somebody resumes a paused object during the migration (F
     });
   }
 
-  it("also refuse if the journal has step pause only as found done, after a run that was killed at its end", async () => {
+  it("also refuse if step pause was killed at its end, so that the journal only says that a later run found its work done", async () => {
     const fixture = await stopped();
     const journal = fixture.kube.peek<{ data: Record<string, string> }>(JOURNAL)!;
     const data = Object.fromEntries(
@@ -206,7 +206,7 @@ describe("the steps, if somebody resumes a paused object during the migration (F
     assert.equal(peek(fixture, RELEASE).metadata.annotations?.[APPLYING_ANNOTATION], undefined);
   });
 
-  it("pause it again, and record its current settings, if the server has not been stopped yet", async () => {
+  it("pause the HelmRelease again, and record its current settings, if the server has not been stopped yet", async () => {
     const fixture = fixtureOf();
     await fixture.runAs(pause);
     await fixture.kube.mergePatch(RELEASE, { spec: { suspend: false, upgrade: { timeout: "1m" } } });

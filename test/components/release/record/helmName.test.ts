@@ -37,7 +37,7 @@ describe("a Helm release and its StatefulSet with different names", () => {
   ];
   for (const [values, statefulSet] of cases)
     for (const release of ["vault", statefulSet])
-      it(`are both found with the values ${JSON.stringify(values)} if the config's release is ${release}`, async () => {
+      it(`are both found if the config names the ${release === statefulSet ? "StatefulSet" : "Helm release"}, and the Helm values set ${Object.keys(values)[0] ?? "no name override"}`, async () => {
         const kube = byHelm(statefulSet, values);
         const named = await renderedName(kube, { namespace: NS, release, delivery: "helm" });
         const helmRelease = await locateRelease(kube, named);

@@ -150,7 +150,7 @@ describe("the plan that a rehearsal must match", () => {
     assert.match(programDigest(), /^[0-9a-f]{64}$/));
 });
 
-describe("a stage", () => {
+describe("a stage in the rehearsal evidence", () => {
   const entry = (step: string, kind: JournalEntry["beat"], program = "p1"): JournalEntry => ({
     time: AT,
     holder: RUN,

@@ -46,7 +46,7 @@ describe("the old store's keys, which an init Job could overwrite (devantler-tec
   }
 
   for (const method of ["restore", "reseed"] as const)
-    it(`are copied to an immutable Secret before the old store is set aside (${method})`, async () => {
+    it(`are copied to an immutable Secret before the old store is set aside in a ${method}`, async () => {
       const copy = await aside(method);
       assert.equal(empty.stored("unseal-key", copy), empty.stored("unseal-key"));
       assert.equal(empty.kube.peek<{ immutable: boolean }>(`${SECRETS}/${copy}`)?.immutable, true);
@@ -76,7 +76,7 @@ describe("the old store's keys, which an init Job could overwrite (devantler-tec
   });
 
   for (const method of ["restore", "reseed"] as const)
-    it(`come with a command to restore them if they were overwritten, after the new keys were copied too (F26, ${method})`, async () => {
+    it(`come with a command to put them back if they were overwritten in a ${method}, and the keys that replaced them are copied too (F26)`, async () => {
       const copy = await aside(method);
       writtenOver();
       const why = await (method === "reseed" ? backUpKeys(empty.context) : run(restore)).then(
@@ -103,7 +103,7 @@ describe("the old store's keys, which an init Job could overwrite (devantler-tec
   });
 
   for (const key of ["theirs", "REPLACE_AFTER_INIT"])
-    it(`must be restored from their copy before step restore continues, if the key Secret now holds ${key} (F26)`, async () => {
+    it(`must be restored from their copy before step restore continues, if the key Secret now holds ${key === "theirs" ? "another program's keys" : "a placeholder"} (F26)`, async () => {
       const copy = await aside("restore");
       writtenOver(key);
       await refusesWith(restore, copy);

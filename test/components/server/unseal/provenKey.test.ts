@@ -19,7 +19,7 @@ import { refuses } from "../../../support/refuses";
 
 const NS = "/api/v1/namespaces/openbao";
 
-describe("an unseal key that was changed after step key-proof (hazard F26)", () => {
+describe("an unseal key that was changed after step key-proof or step snapshot has tested it (hazard F26)", () => {
   const other = "0d".repeat(32);
 
   it("is not given to openbao-0", async () => {
@@ -61,7 +61,7 @@ describe("an unseal key that was changed after step key-proof (hazard F26)", () 
     ["migrate", "key-proof"],
     ["none", "snapshot"],
   ] as const)
-    it(`is refused before a follower is started, whose own hook would use it (carry: ${method})`, async () => {
+    it(`is refused before a follower is started, whose own hook would use it, with migration method ${method}`, async () => {
       const fixture = pausedOnRaft("follower-1");
       fixture.servers["openbao-0"]!.peers = [];
       await fixture.done("inventory-cutover");

@@ -146,7 +146,7 @@ describe("key shares that people hold", () => {
   });
 
   for (const step of ["follower-1", "unseal-command"])
-    it(`are requested by ${step} with the notice that a server stays sealed until it has joined`, async () => {
+    it(`are requested by step ${step} with the notice that a server stays sealed until it has joined`, async () => {
       const server = new SharedServer();
       const said = await open(held(step), server, () => {
         setTimeout(() => keyShares().forEach((share) => server.give(share)), 100);

@@ -15,7 +15,7 @@ describe("the PrometheusRule of stage verify", () => {
     );
   });
 
-  it("takes a target that does not report 1 for sealed, because a sealed server's gauge expires and a token is refused", () => {
+  it("treats a server as sealed unless it reports vault_core_unsealed = 1, because a sealed server's gauge expires and it refuses a token", () => {
     const pods = '{namespace="vault",pod=~"bao-[0-9]+"}';
     assert.equal(
       expr("OpenBaoSealed"),

@@ -107,7 +107,7 @@ describe("the CiliumNetworkPolicy of stage network", () => {
 
   for (const [title, rule] of [
     ["an empty rule", {}],
-    ["a rule for ICMP only", { icmps: [{ fields: [{ type: "EchoRequest" }] }] }],
+    ["an ICMP rule", { icmps: [{ fields: [{ type: "EchoRequest" }] }] }],
   ] as const) {
     it(`is reported as needed by the gate if a policy has only ${title}, which allows no TCP traffic (F46)`, async () => {
       const fixture = withPolicy({ endpointSelector: server, ingress: [rule], egress: [rule] });

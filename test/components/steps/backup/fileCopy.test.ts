@@ -16,11 +16,11 @@ describe("an entry that cannot be read (hazards I18, F20)", () => {
     ));
 });
 
-describe("entries that migrate would drop (hazard F20)", () => {
+describe("entries that `bao operator migrate` would drop (hazard F20)", () => {
   const copied = { entries: 5, bytes: 100, largest: 50, zeroByte: 0, temp: 0 };
 
   for (const damaged of [{ zeroByte: 1 }, { malformed: 1 }, { temp: 2 }])
-    it(`make step file-copy fail before the server is stopped, if its Job reports ${JSON.stringify(damaged)}`, () =>
+    it(`make step file-copy fail before the server is stopped, if its Job counts a file as "${Object.keys(damaged)[0]}"`, () =>
       notDone(fileCopy, jobsEnd(running(), 0, { ...copied, ...damaged }), /silently drop.*\[F20\]/));
 
   it("are not reported for an intact file storage, so step file-copy succeeds", async () => {

@@ -80,7 +80,7 @@ describe("step key-proof (hazard F24)", () => {
     await assert.rejects(fixture.run(keyProof), /changed its keyring during each of three reads/);
   });
 
-  it("uses the copy timeout only for the Job of the first slice, which reads every entry (hazard F20)", () => {
+  it("uses the copy timeout only for the Job that fetches the first part of the keyring, because that Job reads every entry (hazard F20)", () => {
     const jobs = [0, 3000].map((offset) =>
       keyProofJob({ podTimeoutSeconds: 300, copyTimeoutSeconds: 3600 }, offset),
     );
@@ -103,7 +103,7 @@ describe("step key-proof (hazard F24)", () => {
     assert.equal(spec.automountServiceAccountToken, false);
   });
 
-  describe("the key Secret's copy (hazard F26)", () => {
+  describe("makes a copy of the key Secret (hazard F26), which", () => {
     const SECRETS = "/api/v1/namespaces/openbao/secrets";
 
     /** The keys come from the Secret, as in a real run. */
@@ -113,7 +113,7 @@ describe("step key-proof (hazard F24)", () => {
       return { ...fixture.context, keys: () => readKeySecret(fixture.kube, "openbao", input.keySecret) };
     }
 
-    it("is created as an immutable Secret once the key is proven, and restores keys that a placeholder overwrote (devantler-tech/platform#1979)", async () => {
+    it("is created as an immutable Secret once the key is proven, and is named in the printed command that restores the keys if a placeholder overwrites them (devantler-tech/platform#1979)", async () => {
       const fixture = new StepFixture("key-proof");
       provesKeys(fixture, held());
       const ctx = withSecret(fixture);

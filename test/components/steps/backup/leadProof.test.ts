@@ -108,8 +108,8 @@ function valuesOf({ remedy }: Refused): Record<string, V1Container[]> {
 
 const imitatesNewServer = (job?: V1Job): boolean => JSON.stringify(job).includes('"name":"server-data"');
 
-describe("the trial migration and the audit devices (I52)", () => {
-  it("refuses a folder that only the first data volume has before any unseal, and offers an init container", async () => {
+describe("the trial migration, when it checks that a new pod can open the audit logs (I52),", () => {
+  it("refuses, before any unseal, a folder that only the first server's data volume has, and offers an init container", async () => {
     const { run, unseals } = await installed({ api: auditing("/openbao/data/trail/a.log"), lacks: /^log / });
     const refused = await refuses(
       run(),
@@ -131,7 +131,7 @@ describe("the trial migration and the audit devices (I52)", () => {
     assert.doesNotMatch(printed(refused), /delete pod/);
   });
 
-  it("does not paste a path that Helm would read as a template", async () => {
+  it("leaves a path that Helm would read as a template out of the Helm values that it suggests", async () => {
     const { run } = await installed({ api: auditing("/{{ .x }}/a.log"), lacks: /^log / });
     assert.doesNotMatch(JSON.stringify(valuesOf(await refuses(run(), "I52"))), /\{\{/);
   });
@@ -143,7 +143,7 @@ describe("the trial migration and the audit devices (I52)", () => {
       assert.doesNotMatch(said(), /I52/);
     });
 
-  it("requires the file itself if the device has mode 0000", async () => {
+  it("refuses if the log file itself is missing and the audit device has mode 0000", async () => {
     const { run } = await installed({
       api: auditing("/openbao/audit/a.log", { mode: "0000" }),
       lacks: /^file /,
@@ -152,13 +152,13 @@ describe("the trial migration and the audit devices (I52)", () => {
   });
 
   for (const input of [{ replicas: 1 }, { ownFilesWaived: true }])
-    it(`does not imitate a new server with empty volumes if the input is ${JSON.stringify(input)}`, async () => {
+    it(`does not imitate a new server with empty volumes if ${"replicas" in input ? "there is only one replica" : "the check files-on-volume is waived"}`, async () => {
       const { run, jobs } = await installed({ api: auditing("/openbao/data/trail/a.log"), lacks: /./ });
       await run(input);
       assert.equal(imitatesNewServer(jobs[0]), false);
     });
 
-  it("reports a folder on the data volume as not proven if files-on-volume is waived, but not for one server", async () => {
+  it("reports a folder on the data volume as not proven if the check files-on-volume is waived, but not with a single replica", async () => {
     const { run, said } = await installed({ api: auditing("/openbao/data/trail/a.log") });
     const alone = await run({ replicas: 1 });
     assert.deepEqual([alone.needsNotProven, alone.isForOneServer], [undefined, true]);
@@ -267,7 +267,7 @@ describe("the trial migration and the audit devices (I52)", () => {
   });
 });
 
-describe("the trial migration and the plugins (I52)", () => {
+describe("the trial migration, when it checks that a new pod can load the plugins (I52),", () => {
   const COPIED = { api: plugin(), config: 'plugin_directory = "/plugins"', deadOn: ["trial"] };
   const FETCH = {
     name: "fetch",
@@ -335,7 +335,7 @@ describe("the trial migration and the plugins (I52)", () => {
   });
 
   for (const deadOn of [[], ["trial", "openbao-0"]])
-    it(`passes without a warning if the plugin's mount fails to load on ${deadOn.length} of the two servers, test and live`, async () => {
+    it(`passes without a warning if the plugin's mount ${deadOn.length === 0 ? "loads" : "fails to load"} on both the test server and the live server`, async () => {
       const { run, said } = await installed({ ...COPIED, deadOn });
       await run();
       assert.doesNotMatch(said(), /I52/);
@@ -393,7 +393,7 @@ describe("the trial migration and the plugins (I52)", () => {
   });
 });
 
-describe("the trial migration and a plugin_directory that a new server lacks (I52)", () => {
+describe("the trial migration, if a new server lacks the plugin_directory (I52),", () => {
   const HAND_MADE = { config: 'plugin_directory = "/openbao/data/plugins"', lacks: /^folder / };
   const NO_FOLDER = "Error creating KMS plugin catalog: expand plugin directory: lstat: no such file";
 
@@ -405,7 +405,7 @@ describe("the trial migration and a plugin_directory that a new server lacks (I5
     return run(input);
   }
 
-  it("refuses with an init container that creates the folder, if the test server exits for that reason", async () => {
+  it("refuses, and suggests an init container that creates the folder, if the test server exits for that reason", async () => {
     const refused = await refuses(
       runUntilExit({}),
       "I52",
@@ -415,7 +415,7 @@ describe("the trial migration and a plugin_directory that a new server lacks (I5
     assert.deepEqual(init?.command, ["mkdir", "-p", "/openbao/data/plugins"]);
   });
 
-  it("refuses with an init container that provides the plugin, if one is mounted", async () => {
+  it("refuses, and suggests an init container that provides the plugin, if one is mounted", async () => {
     const refused = await refuses(runUntilExit({ api: plugin() }), "I52", /mount shelf\//);
     assert.equal(valuesOf(refused)["extraInitContainers"]?.[0]?.command?.at(-2), SUM);
   });
@@ -441,7 +441,7 @@ describe("the trial migration and a plugin_directory that a new server lacks (I5
   });
 });
 
-describe("the trial migration and an init container that it does not run (I52)", () => {
+describe("the trial migration, with an init container that is left out of it or fails in it (I52),", () => {
   const LOG = { api: auditing("/openbao/data/trail/a.log"), lacks: /^log / };
   const NONE = { trial: { containers: [] } };
 
@@ -505,13 +505,13 @@ describe("the trial migration and an init container that it does not run (I52)",
     });
 });
 
-describe("the trial migration and the files of database connections (I52)", () => {
+describe("the trial migration, when it checks that a new pod has the files of database connections (I52),", () => {
   const URLS = [
     "postgresql://{{username}}:hunter2@db/x?sslmode=verify-full&sslrootcert=%2Fopenbao%2Fdata%2Fca.pem",
     "host=db%20password=/hunter2%20sslrootcert='/openbao/data/ca.pem'",
   ];
   for (const url of URLS)
-    it(`refuses a CA file that only the first data volume has, and does not reveal the password in the connection string ${url.slice(0, 10)}`, async () => {
+    it(`refuses a CA file that only the first data volume has, and does not reveal the password in a connection string in ${url.includes("://") ? "URL" : "key=value"} form`, async () => {
       const { run, jobs } = await installed({ api: database(url), lacks: /\/openbao\/data\// });
       const refused = await refuses(
         run(),

@@ -37,7 +37,7 @@ async function counts(given: Case): Promise<boolean> {
   }
 }
 
-describe("the last trial (F23)", () => {
+describe("the last trial migration (F23)", () => {
   const COUNTS: Record<string, Case> = {
     "for the same small store within an hour": { minutesLater: 59 },
     "for a large store within an hour": { entries: 10_001, bytes: 33 * 1024 ** 2 },
@@ -66,7 +66,7 @@ describe("the last trial (F23)", () => {
     it(`is repeated if ${why}`, async () => assert.equal(await counts(given), false));
 });
 
-describe("setupDigest", () => {
+describe("the digest of the server's setup (setupDigest)", () => {
   it("changes with the config and with the pod template, and is absent on Raft", async () => {
     const fixture = new StepFixture("trial").rendered("file");
     const digest = () => setupDigest(fixture.context);

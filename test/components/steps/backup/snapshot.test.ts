@@ -40,7 +40,7 @@ describe("step snapshot, when the user replaces the given snapshot file with a n
   }
 
   for (const next of ["newer.snap", "first.snap"])
-    it(`reads and records the newer snapshot that the config names as ${next}`, async () => {
+    it(`reads and records the newer snapshot if its file has ${next === "first.snap" ? "the same" : "another"} name`, async () => {
       const first = await run("first.snap");
       const newer = await run(next);
       assert.equal(newer.result, "done");

@@ -63,7 +63,7 @@ async function listed({ hasPlugin = true, more = {} } = {}) {
 }
 
 describe("the comparison in the trial migration (F23)", () => {
-  it("uses a control copy on file storage, which runs in the same Job", async () => {
+  it("uses a second copy that stays on file storage (the control copy), and runs it in the same Job", async () => {
     const { jobs, run } = await listed();
     assert.equal((await run()).control, true);
     assert.equal(jobs.length, 1);
@@ -250,7 +250,7 @@ describe("the trial of stage cutover", () => {
     assert.equal(await saved(), await digestOf(file));
   });
 
-  it("enables the raw endpoint only in the starts that repair the mount tables or open the entries", async () => {
+  it("enables the raw endpoint only for the starts of the test server that repair the mount tables or decrypt the entries", async () => {
     const { fixture, kube, contextWith, again } = await afterTrial();
     const rawStarts = (): number[] => {
       const secrets = kube.writes.map(({ body }) => (body as { data?: Record<string, string> })?.data);

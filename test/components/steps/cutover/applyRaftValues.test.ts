@@ -59,7 +59,7 @@ function rolledOver(fixture: StepFixture) {
 const appliedValues = (config: string) => merged(raftLayer(config), { server: { ha: { replicas: 1 } } });
 
 describe("the Helm values for Raft, which step stop applies while the old server still runs,", () => {
-  it("are applied after the pod is labelled as active and the guard is on the volume, and before the server is stopped", async () => {
+  it("are applied after the pod is labelled as active and the guard file that blocks a start on Raft is on the volume, and before the server is stopped", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
     await runPhases(stop, obeyed(fixture));
     assert.deepEqual(told(fixture), ["label", "guard", "values", "Flux applies them", "scale to 0"]);
@@ -159,7 +159,7 @@ describe("the Helm values for Raft, which step stop applies while the old server
     );
   });
 
-  it("are reverted, and the guard is then removed, in the rollback of a server that was never stopped", async () => {
+  it("are reverted, and the guard file that blocks a start on Raft is then removed, in the rollback of a server that was never stopped", async () => {
     const fixture = new StepFixture("rollback-values")
       .release(RAFT_VALUES, true)
       .statefulSet(1)

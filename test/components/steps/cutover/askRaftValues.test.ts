@@ -19,7 +19,7 @@ import { simulateTime } from "../../../support/simulatedTime";
 describe("step ask-raft-values, where another tool applies the chart,", () => {
   simulateTime();
 
-  it("sets the guard, prints the values for Raft, and continues once they are applied, without stopping the server (F56)", async () => {
+  it("writes the guard file that blocks a start on Raft, prints the values for Raft, and continues once they are applied, without stopping the server (F56)", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     appliesWhenAsked(fixture, () => fixture.applied());
     const ctx = fixture.with({ step: "ask-raft-values" });
@@ -60,7 +60,7 @@ describe("step ask-raft-values, where another tool applies the chart,", () => {
     });
   }
 
-  it("refuses before it sets the guard if the update strategy is RollingUpdate, which would restart the server at once (F56)", async () => {
+  it("refuses before it writes the guard file if the update strategy is RollingUpdate, which would restart the server at once (F56)", async () => {
     const fixture = (await new ExternalFixture("ask-raft-values").paused()).strategy("RollingUpdate");
     await assert.rejects(fixture.runAs(askRaftValues), /updateStrategy RollingUpdate.*\[F91\]/);
     assert.equal(jobsMade(fixture, "openbao-raft-guard"), 0);
@@ -110,7 +110,7 @@ describe("step ask-raft-values, where another tool applies the chart,", () => {
     assert.deepEqual([last?.beat, last?.observed], ["act", { asked: "set" }]);
   });
 
-  it("still labels the pod, sets the guard and records the old values if the values for Raft were applied before it asked", async () => {
+  it("still labels the pod, writes the guard file and records the old values if the values for Raft were applied before it asked", async () => {
     const fixture = await new ExternalFixture("ask-raft-values").applied().paused();
     assert.equal((await fixture.runAs(askRaftValues)).result, "done");
     assert.equal(guardOf(fixture), "raft");

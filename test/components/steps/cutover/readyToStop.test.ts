@@ -63,7 +63,7 @@ storage "raft" { path = "${one.store ?? "/openbao/data/"}" }`;
   }
 
   for (const method of ["restore", "restore-file", "reseed"] as const)
-    it(`stops the server if all its checks pass (carry: ${method})`, async () =>
+    it(`stops the server if all its checks pass with migration method ${method}`, async () =>
       assert.deepEqual(await stopping({ method }), { why: "", stopped: true }));
 
   it("runs its checks in Jobs that do not mount the data volume, which may be ReadWriteOncePod (F37)", async () => {

@@ -154,7 +154,7 @@ describe("step roll refuses before it writes", () => {
       "restore",
     ));
 
-  it("if the Raft store is empty with carry=none, even after step set-aside (I2)", async () =>
+  it("if the Raft store is empty with migration method none, even after step set-aside (I2)", async () =>
     refusesToAct(
       roll,
       await new StepFixture("roll").onRaft({ initialized: false, sealed: true }).done("set-aside"),

@@ -30,7 +30,7 @@ describe("step set-aside, when its Job refuses,", () => {
     [21, "F93", true],
     [23, "F19", false],
   ] as const)
-    it(`${movedNothing ? "records" : "does not record"} in the journal that no file was moved if the Job's exit code is ${exitCode}`, async () => {
+    it(`${movedNothing ? "records" : "does not record"} in the journal that no file was moved if the Job's exit code is ${exitCode}, for ${movedNothing ? "leftovers of another migration" : "files in both the old and the new place"}`, async () => {
       const fixture = jobsEnd(pausedOnRaft("set-aside").stopped().rendered("raft"), exitCode, {
         problem: "x",
       });

@@ -27,7 +27,7 @@ import { printed, prints } from "../../../../support/printed";
 import { PAUSE_SECRET, pauseSecretPath } from "../../../../../components/release/pause/pauseSecret";
 import { layerPath } from "../../../../../components/release/values/layers";
 
-describe("delivery helm", () => {
+describe("the program with delivery helm, where it upgrades the release with Helm itself,", () => {
   let helm: FakeHelm;
   beforeEach(() => (helm = new FakeHelm()));
   afterEach(() => helm.remove());
@@ -262,7 +262,7 @@ describe("delivery helm", () => {
     [resume, "land", (fixture: HelmFixture) => fixture.carried()],
     [rollbackValues, "land", (fixture: HelmFixture) => fixture.carried()],
   ] as const) {
-    it(`uses only permissions that the gate checks in step ${step.id} (F59)`, async () => {
+    it(`uses, in step ${step.id}, only permissions that the gate checks (F59)`, async () => {
       const fixture = (await make(new HelmFixture(step.id))).applying(helm, "raft");
       if (step !== flip) fixture.statefulSet(step === applyReplicas ? 3 : 1);
       fixture.has({ revision: 5, status: "pending-upgrade", ours: true });

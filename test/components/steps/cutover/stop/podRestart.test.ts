@@ -103,7 +103,7 @@ describe("a cutover that copies the data in an init container during one restart
   });
 
   for (const sealed of [true, false])
-    it(`is recorded by a later run without another restart if the pod finished the copy unattended (sealed: ${sealed})`, async () => {
+    it(`is recorded by a later run without another restart if the pod finished the copy unattended and its server is ${sealed ? "sealed" : "unsealed"}`, async () => {
       const { fixture, dieAtTheStop, takeOver, acts, recorded, isSealed } = await cutover();
       await dieAtTheStop();
       fixture.onRaft({ sealed });
