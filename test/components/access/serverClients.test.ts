@@ -63,7 +63,7 @@ describe("the OpenBao client that sends unseal keys", () => {
   });
 });
 
-describe("a client of a server whose listener denies unauthorized peers", () => {
+describe("an OpenBao client, if the server's listener has proxy_protocol_behavior deny_unauthorized", () => {
   restoreConnections();
 
   /** Returns the number of port-forwards that a request opens, and the kind of its failure. */
@@ -99,12 +99,12 @@ describe("a client of a server whose listener denies unauthorized peers", () => 
     return [opened, failure?.kind];
   }
 
-  it("opens no port-forward if the list lacks the loopback", async () =>
+  it("opens no port-forward if the authorized addresses do not include the loopback address", async () =>
     assert.deepEqual(await askStatus("10.0.0.0/8"), [0, "loopback-denied"]));
 
-  it("opens none either if that listener is in an additional config file", async () =>
+  it("opens no port-forward if an additional config file has that listener, and does not authorize the loopback address", async () =>
     assert.deepEqual(await askStatus("10.0.0.0/8", true), [0, "loopback-denied"]));
 
-  it("connects if the list has the loopback", async () =>
+  it("connects if the authorized addresses include the loopback address", async () =>
     assert.deepEqual(await askStatus("127.0.0.1"), [1, undefined]));
 });

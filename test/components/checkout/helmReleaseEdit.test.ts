@@ -147,7 +147,7 @@ describe("helmReleaseEdit", () => {
     assert.equal(landed.ha.raft.config, raftConfig(live.standalone.config, OPTIONS));
   });
 
-  it("writes a config that is a map as a map only if ha.config is a map too, and otherwise as JSON text", () => {
+  it("writes the Raft config as a map if both standalone.config and ha.config are maps, and as JSON text if only standalone.config is", () => {
     const map = '{ui: true, listener: {tcp: {tls_disable: 1}}, storage: {file: {path: "/d"}}}';
     const source = release(`      standalone:\n        config: ${map}\n`);
     const configIn = (text: string): unknown =>

@@ -19,7 +19,7 @@ const manifest = (helm: string, name = "openbao") =>
 describe("the edit of a values file that Argo CD reads", () => {
   const either = override({ valuePaths: [["bao"], []] });
 
-  it("writes below the dependency's name, keeps the rest, and changes nothing the second time", () => {
+  it("writes below the name of the wrapper chart's OpenBao dependency, keeps the rest, and changes nothing the second time", () => {
     const source = "# ours\nbao:\n  ui:\n    enabled: true # for the team\n";
     const edited = valuesFileEdit(source, "values.yaml", either);
     assert.ok(edited.startsWith(source));

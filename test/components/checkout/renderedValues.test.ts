@@ -16,7 +16,7 @@ import { OWNED_VALUES } from "../../../components/chart/modes";
 
 const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
 
-describe("fluxSubstitute", () => {
+describe("the emulation of Flux's variable substitution (fluxSubstitute)", () => {
   const cases: [source: string, text: string][] = [
     ["${a} ${a:=x} ${a:-x} ${a=x}", "1 1 1 1"],
     ["${none} ${none:=x} ${none:-y} ${none=z} ${none:=}", " x y z "],

@@ -22,11 +22,11 @@ describe("the place of the Helm values in an empty values file", () => {
     assert.deepEqual(await written({ "chart/values.yaml": "server: {}\n" }), values);
   });
 
-  it("is the top level if another values file configures the server there", async () => {
+  it("is the top level if another values file configures the server at the top level", async () => {
     assert.deepEqual(await written({ "chart/values.yaml": "a: [\n", "shared.yaml": "server: {}\n" }), values);
   });
 
-  it("is below the dependency's name if a file configures the server there, although the wrapper has a server too", async () => {
+  it("is below the dependency's name if a file configures the server there, although the wrapper chart's values have a top-level key server too", async () => {
     const files = { "chart/values.yaml": "server: {}\n", "shared.yaml": "openbao: { server: {} }\n" };
     assert.deepEqual(await written(files), { openbao: values });
   });

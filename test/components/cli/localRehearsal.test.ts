@@ -18,7 +18,7 @@ describe("the kind of cluster that is chosen for a rehearsal on this machine", (
     ["a user other than root on Debian with Go", { "apt-get": 0, go: 0 }, false, undefined],
   ] as const;
   for (const [machine, exitCodes, isRoot, expected] of MACHINES)
-    it(`is ${expected === undefined ? "none" : `"${expected}"`} for ${machine}`, () => {
+    it(`is ${expected === undefined ? "none" : expected === "kind" ? "a kind cluster" : "a cluster that the rehearsal builds itself"} for ${machine}`, () => {
       const bin = (process.env["PATH"] = tempFolder("bin"));
       for (const [name, code] of Object.entries(exitCodes))
         writeFileSync(join(bin, name), `#!/bin/sh\nexit ${code}\n`, { mode: 0o755 });

@@ -61,7 +61,7 @@ describe("the protection of sensitive files from Git", function () {
     ["status", "prod"],
     ["snapshot", "prod", "daily"],
   ])
-    it(`keeps git add -A from adding a sensitive file after ${args[0]}, even if the config is invalid and the command fails`, () => {
+    it(`keeps git add -A from adding a sensitive file after the command ${args[0]}, even if the config is invalid and the command fails`, () => {
       const folder = project();
       folder.commit();
       for (const name of EARLIER) folder.put(`project/${name}`);

@@ -23,7 +23,7 @@ import { configOf } from "../../support/fixtures/gateFixture";
 import { tempFolder } from "../../support/tempFolder";
 import { listen } from "../../support/cleanUp";
 
-describe("the Kubernetes login through a credential plugin (F11)", () => {
+describe("the Kubernetes login, through a credential plugin or with a fixed token (F11)", () => {
   let folder: string;
   keepEnvironment("KUBECONFIG");
   let server: Server;
@@ -129,7 +129,7 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     [5, false, false],
     [120, true, false],
   ] as const)
-    it(`${refuses ? "refuses" : "allows"} the server's stop if the login expires in ${minutes} min and cannot be renewed while OpenBao is ${isAvailable ? "up" : "down"}`, async () => {
+    it(`${refuses ? "refuses" : "allows"} the server's stop if the login expires in ${minutes} min and cannot be renewed, and OpenBao is ${isAvailable ? "still up" : "already down"}`, async () => {
       useFailingPlugin({ token: "example", expirationTimestamp: inMinutes(minutes) });
       const config = loadKubeConfig();
       await config.applyToHTTPSOptions({});
@@ -150,19 +150,19 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     );
   };
 
-  it("waits before the stop until a plugin that caches its token has replaced one with seconds left", async () => {
+  it("waits before the server's stop until a plugin that caches its token has replaced one with seconds left", async () => {
     useCachingPlugin(2);
     const config = loadKubeConfig();
     assert.match(await renew(config), /keeps running until/);
     assert.equal((await pluginCredential(config))?.token, "new");
   });
 
-  it("refuses the stop if that plugin then fails", async () => {
+  it("refuses the server's stop if a plugin that caches its token fails once that token has expired", async () => {
     useCachingPlugin(2, "exit 1");
     await assert.rejects(renew(loadKubeConfig()), /not stopped.*plugin "sh"/);
   });
 
-  it("refuses the stop if the plugin keeps returning an expired token", async () => {
+  it("refuses the server's stop if the plugin keeps returning an expired token", async () => {
     usePlugin(JSON.stringify({ status: { token: "old", expirationTimestamp: inMinutes(-1) } }));
     await assert.rejects(renew(loadKubeConfig()), /not stopped.*was not renewed/);
   });
@@ -172,12 +172,12 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.equal(await renew(loadKubeConfig(), false), "");
   });
 
-  it("allows the stop if a cached token has minutes left, and says when it expires", async () => {
+  it("allows the server's stop if a cached token has minutes left, and says when it expires", async () => {
     useCachingPlugin(270);
     assert.match(await renew(loadKubeConfig()), /expires within 5 min/);
   });
 
-  it("allows the stop at once if the plugin issues a new short-lived token on every run, and says when that one expires", async () => {
+  it("allows the server's stop at once if the plugin issues a new short-lived token on every run, and says when that one expires", async () => {
     const [first, second] = [0.5, 1.5].map((minutes) =>
       JSON.stringify({ status: { token: "example", expirationTimestamp: inMinutes(minutes) } }),
     );
@@ -188,7 +188,7 @@ describe("the Kubernetes login through a credential plugin (F11)", () => {
     assert.equal(await renew(loadKubeConfig()), "your Kubernetes login expires within 2 min");
   });
 
-  it("refuses the stop at once if a token without a plugin has seconds left", async () => {
+  it("refuses the server's stop at once if a fixed token, which no plugin can renew, expires within two minutes", async () => {
     const claims = Buffer.from(JSON.stringify({ exp: Date.now() / 1000 + 100 })).toString("base64url");
     const config = new KubeConfig();
     config.loadFromClusterAndUser(

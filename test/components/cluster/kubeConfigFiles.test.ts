@@ -102,7 +102,7 @@ ${current}
     "users: { token: hidden }",
     "users: [{ user: !hidden *hidden }]",
   ]) {
-    it(`are not quoted in the error if one is invalid, because it may contain a token: ${JSON.stringify(broken)}`, () => {
+    it(`are not quoted in the error if one is invalid, because it may contain a token, for the file content ${JSON.stringify(broken)}`, () => {
       write("broken.yaml", broken);
       use("broken.yaml");
       assert.throws(

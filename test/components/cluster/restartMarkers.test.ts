@@ -21,7 +21,7 @@ describe("the variables and annotations that count as mere restart triggers", ()
     ["RELOAD_URL", "http://localhost:9090/-/reload", false],
     ["CONFIG_HASH", undefined, false],
   ] as const) {
-    it(`${expected ? "include" : "do not include"} ${name}=${value}`, () =>
+    it(`${expected ? "include" : "do not include"} ${value === undefined ? `${name} without a value` : `${name}=${value}`}`, () =>
       assert.equal(isRestartMarker(name, value), expected));
   }
 });

@@ -72,7 +72,7 @@ describe("an API server whose CA is not in the kubeconfig", () => {
   });
 
   for (const scheme of ["http", "https"])
-    it(`is trusted behind an ${scheme} proxy`, async () => {
+    it(`is trusted through SSL_CERT_FILE behind an ${scheme} proxy too`, async () => {
       process.env["SSL_CERT_FILE"] = file;
       const proxy: http.Server = scheme === "http" ? http.createServer() : https.createServer(identity);
       proxy.on("connect", (_request, socket) => {

@@ -26,7 +26,7 @@ describe("the config of the migration methods", () => {
     assert.deepEqual(faults({ carry: "reseed", reseed: { discard: ["secret/"] } }), []);
   });
 
-  it("is refused with all keys that the method lacks or that belong to another method", () => {
+  it("is refused with a list of all keys that the chosen method needs but that are missing, or that belong to another method", () => {
     assert.deepEqual(faults({ carry: "restore" }), ["snapshot"]);
     assert.deepEqual(faults({ carry: "reseed", snapshot }), ["snapshot", "reseed"]);
     assert.deepEqual(faults({ carry: "migrate", snapshot, reseed: { discard: ["x"] } }), [
@@ -36,7 +36,7 @@ describe("the config of the migration methods", () => {
     assert.deepEqual(faults({ carry: "none", snapshot: { ...snapshot, from: "file" } }), ["snapshot.from"]);
   });
 
-  it("is refused with rollback for carry none, and with cleanup for methods that keep no file storage (F67)", () => {
+  it("is refused if it sets rollback with carry: none, or sets cleanup for methods that keep no file storage (F67)", () => {
     const cleanup = { fileData: "data-openbao-0" };
     const reseed = { discard: ["x"] };
     assert.deepEqual(faults({ carry: "none", snapshot, rollback: true }), ["rollback"]);
@@ -138,7 +138,7 @@ describe("the plan of each migration method", () => {
     assert.ok(plan.indexOf("restore") < plan.indexOf("follower-1"));
   });
 
-  it("checks what a reseed would lose before it pauses or stops anything (I48)", () => {
+  it("has, with carry reseed, the steps that check what would be lost before the steps pause and stop (I48)", () => {
     const plan = ids("reseed");
     assert.ok(plan.indexOf("reseed-check-backup") < plan.indexOf("pause"));
     assert.ok(plan.indexOf("reseed-check") < plan.indexOf("stop"));

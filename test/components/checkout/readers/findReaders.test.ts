@@ -123,7 +123,7 @@ describe("the search for other installations that read a file through Kustomize"
     { transformers: [path] },
     { replacements: [{ path }] },
   ])
-    it(`reports an overlay with ${JSON.stringify(fields)}, although that file does not exist yet`, async () => {
+    it(`reports an overlay whose kustomization names the file in ${JSON.stringify(fields)}, although the file does not exist yet`, async () => {
       const files = {
         ...kustomize("apps/overlays/staging", [path]),
         "apps/overlays/production/Kustomization": [fields],
@@ -209,7 +209,7 @@ describe("the search for other installations that read a file through Kustomize"
     await assertOthers(["the overlay apps/two"], filesWith("openbao"), here, "policy/policy.yaml");
   });
 
-  it("leaves open whether this cluster reads a file if only the release's own Kustomization is known, and does not read it", async () => {
+  it("leaves open whether this cluster reads a file if the only known Kustomization is the release's own, which does not read the file", async () => {
     const files = { ...STAGING, ...kustomize("clusters/staging", ["variables.yaml"]) };
     const found = await readersOf("clusters/staging/variables.yaml", files, { ...NO_OBJECTS, owner: OWNER });
     assert.deepEqual([found.others, found.isReadHere], [[], undefined]);

@@ -99,7 +99,7 @@ describe("init with a migration that another operator has begun", () => {
     { trial: { containers: ["uploader"] } },
     { rehearsal: { maxAgeHours: 8760 } },
   ])
-    it(`adopts ${JSON.stringify(first)} only with the user's consent`, async () => {
+    it(`adopts the stored setting ${JSON.stringify(first)} only with the user's consent`, async () => {
       const careful = await adopt(stopped(), first);
       assert.deepEqual(settingsSchema.parse(careful), settingsSchema.parse({}));
       assert.match(careful.text, /Uncomment this only if you trust it/);

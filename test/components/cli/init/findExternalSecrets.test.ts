@@ -120,7 +120,7 @@ describe("init's search for ExternalSecrets to test", () => {
     assert.deepEqual(await cluster().add("keys", {}, "openbao").add("b").found(), ["b"]);
   });
 
-  it("selects three, and prefers different stores and KV version 2", async () => {
+  it("selects three ExternalSecrets out of five, and prefers different secret stores and KV version 2", async () => {
     const world = cluster().add("a", reads("old", "kv/a")).add("b").add("c").add("d");
     world.add("e", { spec: { secretStoreRef: { kind: "SecretStore", name: "local" } } });
     assert.deepEqual(await world.found(), ["b", "e", "c"]);

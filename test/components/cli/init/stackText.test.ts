@@ -209,13 +209,13 @@ describe("the config that init writes", () => {
     "arn:aws:eks:eu-west-1:1:cluster/a #b",
     "a\n  openbao-migration:rollback: true",
   ])
-    it(`quotes the context ${JSON.stringify(context)}, so that it is read back as the same string`, async () => {
+    it(`quotes the Kubernetes context name ${JSON.stringify(context)}, so that it is read back as the same string`, async () => {
       const config = await configFor(standaloneFixture(), {}, context);
       assert.deepEqual([config.context, config.rollback], [context, false]);
     });
 });
 
-describe("the tool that init names", () => {
+describe("the deployment tool that init reports as managing the server", () => {
   it("is the Argo CD Application, also if that has no Helm source", async () => {
     const { kube, access } = argocdSource();
     kube.patch(APPLICATION, { status: { sourceType: "Kustomize" } });
@@ -225,7 +225,7 @@ describe("the tool that init names", () => {
   });
 });
 
-describe("the config that init writes for a user who names a clone", () => {
+describe("the config that init writes for a user who gives the path of a Git clone", () => {
   it("has the key git in place of valuesFile", async () => {
     const git = { checkout: "/my: clone", values: "bao/values.yaml" };
     const config = await configFor(argocdSource(), { git });
@@ -235,7 +235,7 @@ describe("the config that init writes for a user who names a clone", () => {
     );
   });
 
-  it("is derived from the live Argo CD Application, and from no Application with Flux", async () => {
+  it("has the live Application available as its source with Argo CD, and no Application with Flux", async () => {
     const applicationOf = async ({ kube, access }: GateFixture) =>
       (
         await discover(kube, "eu", { namespace: "openbao", release: "openbao" }, (_config, read) =>

@@ -160,8 +160,8 @@ describe("the closing summary of a rollback", () => {
     ));
 });
 
-describe("the end of a run's screen", () => {
-  it("says so if the journal cannot be read, and is empty if no stage has ever run", () => {
+describe("the closing lines that a run prints", () => {
+  it("report a journal that cannot be read, and are empty if no stage has ever run", () => {
     assert.match(runEnding(undefined, true).at(-1)!, /^The journal cannot be read/);
     assert.deepEqual(runEnding([], false), []);
   });

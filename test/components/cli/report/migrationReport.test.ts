@@ -56,7 +56,7 @@ describe("the report of a migration", () => {
       assert.ok(markdown.includes(row), `${row}\n${markdown}`);
   });
 
-  it("lists the open tasks with their whole fix, in which the user's text cannot end the block of code", async () => {
+  it("lists the open tasks with their whole fix in a code block, which text from the user's ServiceMonitor cannot break out of", async () => {
     const endpoint = { relabelings: [{ replacement: "</pre><script>\n```\n# a" }] };
     const { markdown, html } = await reportOf(withChartMonitor(landed(), { storage: "raft", endpoint }));
     assert.match(markdown, /## Still to do\n\n\*\*1\.\*\* Schedule Raft snapshots/);

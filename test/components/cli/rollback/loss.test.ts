@@ -55,7 +55,7 @@ describe("the list of what a rollback with --discard-writes would lose", () => {
       /INCOMPLETE.* Not read kv\//,
     ));
 
-  it("has no reservation if every item was compared", () =>
+  it("does not say that the count is incomplete if every item was compared", () =>
     assert.equal(
       described(inventory({ one: "a" }), inventory({ one: "b" })),
       "Counted 0 new and 1 changed items since shortly before the stop. 0 deleted items will reappear",

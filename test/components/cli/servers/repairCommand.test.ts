@@ -48,7 +48,7 @@ async function diagnosisOf(cluster: OperatedCluster, delivery = "flux") {
 describe("the diagnosis of old Helm values that were applied before stage land", () => {
   for (const delivery of ["flux", "helm", "argocd", "external"])
     for (const storage of ["file", "raft"])
-      it(`names who applied them and advises only the command repair, with delivery ${delivery} and storage ${storage}`, async () => {
+      it(`names who applied them and advises only the command repair, with delivery ${delivery} and applied values that select ${storage} storage`, async () => {
         const { state, served, cause, remedy } = await diagnosisOf(overwritten(storage), delivery);
         const commands = remedy.filter((part) => typeof part !== "string");
         assert.deepEqual([state, served, commands], ["old-values", false, [own("repair")]]);

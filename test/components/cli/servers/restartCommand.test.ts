@@ -122,7 +122,7 @@ describe("the command restart", () => {
   });
 
   for (const answer of [undefined, "", "y"])
-    it(`does nothing if the user's answer is ${JSON.stringify(answer)} instead of "yes"`, async () => {
+    it(`does nothing if the user gives ${answer === undefined ? "no answer" : `the answer "${answer}"`} instead of "yes"`, async () => {
       const cluster = upgraded();
       assert.equal(await run(cluster, { ask: () => Promise.resolve(answer) }), EXIT.unexpected);
       assert.deepEqual(cluster.events, []);
@@ -204,9 +204,13 @@ describe("the command restart", () => {
   for (const [name, spoil, hazard] of [
     ["a downgrade", (one) => one.apply("2.3.9"), "F111"],
     ["a new seal", (one) => one.apply("2.4.0", { more: 'seal "transit" {}' }), "F111"],
-    ["RollingUpdate", (one) => one.fixture.patch(STATEFUL_SET, rolling), "F111"],
+    [
+      "a StatefulSet with the update strategy RollingUpdate",
+      (one) => one.fixture.patch(STATEFUL_SET, rolling),
+      "F111",
+    ],
     ["the old Helm values", (one) => one.apply("2.4.0", { storage: "file" }), "I4"],
-    ["a migration that has not landed", (one) => one.journal(["passed-verify", "done"]), "F72"],
+    ["a migration that has not passed stage land", (one) => one.journal(["passed-verify", "done"]), "F72"],
     ["a cluster without a leader", (one) => one.setSealed(1, true).setSealed(2, true), "F70"],
     ["a revoked token", (one) => (one.server(0).token = "another"), "F27"],
     ["too few key shares", (one) => (one.server(0).seal["t"] = 3), "F24"],

@@ -76,7 +76,7 @@ describe("a multi-stage run", () => {
 
   const CONTINUE = /The same command continues with it[^]*\n {2}npm run stage -- prod verify$/;
 
-  it("runs each stage with one preview and one update, asks twice, and ends with one status", async () => {
+  it("runs each stage with one preview and one update, asks for confirmation at the start and before the cutover, and ends with one status", async () => {
     assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.done);
     assert.deepEqual(io.shortCalls(), [
       "preview",
@@ -120,7 +120,7 @@ describe("a multi-stage run", () => {
   });
 
   for (const answer of ["no", undefined])
-    it(`leaves the config at stage backup if the answer before the outage is ${answer}`, async () => {
+    it(`leaves the config at stage backup if the user ${answer === undefined ? "does not answer" : "declines"} the question before the outage`, async () => {
       io.answers = ["yes", answer];
       assert.equal(await runMultiStage(VERIFY, io), STAGE_EXIT.refused);
       assert.deepEqual(io.shortCalls().slice(-4), [

@@ -16,8 +16,8 @@ function canUndoAlone(delivery: string): boolean {
   }
 }
 
-describe("--undo-on-failure", () => {
-  it("starts no rollback with delivery external, because that would wait for the user's values during the outage", () => {
+describe("the stage command's flag --undo-on-failure", () => {
+  it("cannot roll back with delivery external, because the rollback would wait for the user's values during the outage", () => {
     assert.equal(canUndoAlone("external"), false);
   });
 

@@ -101,7 +101,7 @@ describe("npm run stage", () => {
     });
 
   for (const down of ["unreadable", "copying"])
-    it(`says that --undo-on-failure has not rolled back if the cluster's state after the failure is "${down}"`, async () => {
+    it(`says that --undo-on-failure has not rolled back if ${down === "copying" ? "the server's pod is still copying the data" : "the cluster cannot be read"} after the failure`, async () => {
       Object.assign(fixture, { upCode: 1, down, configStage: "cutover" });
       assert.equal(
         await runStage({ ...WANTED, stage: "cutover", undoOnFailure: true }, fixture),

@@ -36,9 +36,9 @@ describe("a streamed reply of the API server", () => {
   });
 });
 
-describe("a kubeconfig whose server URL has a path, as behind a proxy for several clusters", () => {
+describe("a kubeconfig whose server URL may have a path, as behind a proxy for several clusters", () => {
   for (const prefix of ["/k8s/clusters/c-x", "/k8s/clusters/c-x/", ""]) {
-    it(`makes each request start with the path "${prefix}" (F59)`, async () => {
+    it(`${prefix === "" ? "adds no prefix to a request's path if the URL has no path" : `puts the URL's path "${prefix}" before a request's path, with one slash between them`} (F59)`, async () => {
       const asked: string[] = [];
       const server = createServer((request, response) => {
         asked.push(request.url ?? "");

@@ -79,7 +79,7 @@ describe("a step whose connection to the API server is lost", () => {
     link.objects.set(JOB, { metadata: { resourceVersion: "old" } });
   });
 
-  it("reports the loss and the return, and during an outage waits without using up its timeouts", async () => {
+  it("reports the loss and the return, and during an outage of OpenBao waits without using up its timeouts", async () => {
     link.lossMs = 3_000;
     let polls = 0;
     await link.run((kube) =>
@@ -136,7 +136,7 @@ describe("a step whose connection to the API server is lost", () => {
   });
 
   for (const lossMs of [300, 0])
-    it(`does not repeat a write if another run has taken the Lease during a loss of ${lossMs} ms`, async () => {
+    it(`does not repeat a write if another run has taken the Lease while the connection was lost for ${lossMs} ms`, async () => {
       link.lossMs = lossMs;
       const taken = { metadata: {}, spec: { holderIdentity: "colleague", leaseTransitions: 2 } };
       link.meanwhile = () => void link.objects.set(leasePath("n"), taken);
@@ -145,7 +145,7 @@ describe("a step whose connection to the API server is lost", () => {
     });
 
   for (const [when, options] of [
-    ["if there is no outage", { isOutage: false }],
+    ["if OpenBao is not in an outage", { isOutage: false }],
     ["once its time limit for waiting has passed", { patienceMs: 200 }],
   ] as const)
     it(`reports the loss, and lets requests fail ${when}`, async () => {

@@ -94,7 +94,7 @@ describe("a migration with replicas: 1", () => {
     );
   });
 
-  it("counts stage replicas as done with one voter, which replicas: 3 does not", async () => {
+  it("counts stage replicas as done with one Raft voter, unlike a migration with replicas: 3", async () => {
     const fixture = soleRaftFixture();
     assert.equal(observedStage(await fixture.readState(config)), "replicas");
     assert.equal(observedStage(await fixture.readState({ ...config, replicas: 3 })), "cutover");
