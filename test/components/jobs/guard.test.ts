@@ -33,13 +33,13 @@ needs("Linux").describe("guard.sh", () => {
     assert.equal(script.read("vault.db"), "a store");
   });
 
-  it("fences the file storage with the lock file of `bao operator migrate`, whose text names this program", () => {
+  it("blocks the file storage with a fence file, which is the lock file of `bao operator migrate` with a text that names this program", () => {
     assert.equal(run("file").run("exit 1").code, 0);
     const { Value } = JSON.parse(script.read("core/_migration")) as { Value: string };
     assert.match(Buffer.from(Value, "base64").toString(), /^\{"start":"openbao-raft-migration has fenced/);
   });
 
-  it("removes its own placeholder, but not the lock of another migrate", () => {
+  it("removes its own placeholder, but not the lock file of somebody else's `bao operator migrate`", () => {
     run("none").put("vault.db", NO_DATABASE);
     script.put(`${KEEP}/guard`, NO_DATABASE);
     script.put("core/_migration", "of a migrate that runs");
@@ -48,8 +48,8 @@ needs("Linux").describe("guard.sh", () => {
   });
 });
 
-needs("Linux").describe("carry.sh on a volume with the guard", () => {
-  it("leaves either the guard, or the complete Raft store and a fenced file storage, wherever the Job is killed (F40)", () => {
+needs("Linux").describe("carry.sh on a volume with the guard file, a placeholder at vault.db", () => {
+  it("leaves either the guard file, or the complete Raft store and the fence file that blocks the file storage, wherever the Job is killed (F40)", () => {
     const script = new JobScript("carry.sh");
     script.put("vault.db", NO_DATABASE);
     script.put(`${KEEP}/guard`, NO_DATABASE);

@@ -73,7 +73,7 @@ describe("the Jobs at the end of a step", () => {
     [1, {}],
     [0, undefined],
   ] as const)
-    it(`are removed after a failure with exit code ${exitCode}, and the failed Job's log is shown once`, async () => {
+    it(`are removed after a script has ended with exit code ${exitCode}${facts ? "" : " but without a result"}, and the failed Job's log is shown once`, async () => {
       jobsEnd(fixture, exitCode, facts).kube.answer("lines", /log$/, () => "@facts data\nmv: \x1bI/O error");
       await assert.rejects(run(), /ended with exit/);
       assert.deepEqual(await left(), []);

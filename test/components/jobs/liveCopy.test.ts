@@ -45,7 +45,7 @@ needs("Linux").describe("work on the volume of a running server (F33)", () => {
     });
 
     for (const counts of ["0 0 0", "500 - -", "500 501 18446744073709551615"])
-      it(`${job.script} works on a file system that does not count inodes: ${counts}`, () =>
+      it(`${job.script} works on a file system that does not count inodes, for which df reports "${counts}" as total, used and free`, () =>
         assert.equal(run(job, withInodes(counts)).code, 0));
   }
 

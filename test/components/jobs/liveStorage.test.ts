@@ -62,7 +62,7 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
   for (const [toolset, toolsFor] of Object.entries(TOOLSETS)) {
     const run = (job: Job) => volume.job(job, STORING_BAO, toolsFor(job));
 
-    it(`counts each malformed file, names none, and keeps the earlier backup copy, with ${toolset}`, () => {
+    it(`counts each malformed file, names none, and keeps the earlier backup copy, if the scripts run with ${toolset}`, () => {
       const before = volume.fileEntries();
       volume.complete(BACKUP);
       volume.write(MALFORMED);
@@ -72,7 +72,7 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
       assert.deepEqual(volume.fileEntries(`${KEEP}/backup`), before);
     });
 
-    it(`does not mistake a busy server's writes and deletions for damage, with ${toolset}`, async () => {
+    it(`does not mistake a busy server's writes and deletions for damage, if the scripts run with ${toolset}`, async () => {
       const server = spawn(process.execPath, ["-e", BUSY_SERVER], { cwd: volume.data });
       try {
         await once(server.stdout, "data");
@@ -116,33 +116,36 @@ needs("Linux").describe("reading every entry before the stop (F20)", () => {
     });
 
   for (const prefix of ["env", "busybox"])
-    needs(prefix).it(`passes once the remedy has been followed, with the tools of ${prefix}`, () => {
-      volume.write({
-        ...MALFORMED,
-        "logical/m1/_empty": "",
-        "lost+found/#12/_recovered": "",
-        "logs/_index.html": "text",
-      });
-      const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
-        typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
-      );
-      const follow = (args: readonly string[], file = ""): string =>
-        spawnSync(
-          prefix,
-          args.map((arg) => (arg === "FILE" ? file : arg.replace("/openbao/data", volume.data))),
-          { encoding: "utf8" },
-        ).stdout;
-      const files = follow(list).trim().split("\n");
-      assert.equal(files.length, 10);
-      for (const file of files) follow(move, file);
-      assert.equal(follow(list), "");
-      volume.complete(KEY_PROOF);
-    });
+    needs(prefix).it(
+      `passes once the printed commands have moved the damaged files away, if they run with ${prefix === "env" ? "this machine's" : "busybox's"} tools`,
+      () => {
+        volume.write({
+          ...MALFORMED,
+          "logical/m1/_empty": "",
+          "lost+found/#12/_recovered": "",
+          "logs/_index.html": "text",
+        });
+        const [list = [], move = []] = damagedFilesRemedy("bao").flatMap((part) =>
+          typeof part === "object" && "args" in part ? [part.args.slice(3)] : [],
+        );
+        const follow = (args: readonly string[], file = ""): string =>
+          spawnSync(
+            prefix,
+            args.map((arg) => (arg === "FILE" ? file : arg.replace("/openbao/data", volume.data))),
+            { encoding: "utf8" },
+          ).stdout;
+        const files = follow(list).trim().split("\n");
+        assert.equal(files.length, 10);
+        for (const file of files) follow(move, file);
+        assert.equal(follow(list), "");
+        volume.complete(KEY_PROOF);
+      },
+    );
 });
 
 needs("Linux").describe("a file that the copy to Raft is the first to read (F20)", () => {
   for (const bao of [CANCELED, "echo 'error reading entry: invalid character' >&2"])
-    it(`is reported as a damaged entry if it is malformed and migrate fails like this: ${bao}`, () => {
+    it(`is reported as a damaged entry if it is malformed and bao operator migrate fails with "${bao === CANCELED ? "context canceled" : "error reading entry"}"`, () => {
       const volume = new FakeVolume();
       volume.write(MALFORMED);
       const { code, result } = volume.job(

@@ -95,14 +95,14 @@ describe('Jobs and probe pods meet the Pod Security Standard "restricted"', () =
   });
 });
 
-describe("a server whose pod leaves its user to the image", () => {
+describe("a server, depending on where its user is set,", () => {
   const userIn = async (kube: FakeKube, named: object = {}) => {
     const set = statefulSet(1) as unknown as V1StatefulSet;
     set.spec!.template.spec!.securityContext = named;
     return (await withImageUser(kube, set)).spec!.template.spec!.securityContext?.runAsUser;
   };
 
-  it("gets Jobs with the image's numeric user ID, because the kubelet cannot verify runAsNonRoot without one", async () =>
+  it("gets Jobs with the image's numeric user ID if its pod sets no user, because the kubelet cannot verify runAsNonRoot without one", async () =>
     assert.equal(await userIn(new FakeKube()), 100));
 
   it("gets Jobs without runAsUser on OpenShift, which assigns the namespace's user", async () => {
@@ -112,7 +112,7 @@ describe("a server whose pod leaves its user to the image", () => {
     assert.equal(await userIn(openShift), undefined);
   });
 
-  it("is not assumed if the pod sets runAsUser, which the Jobs then use", async () => {
+  it("gets Jobs with the pod's runAsUser if it sets one", async () => {
     assert.equal(await userIn(new FakeKube(), { runAsUser: 7 }), 7);
   });
 });

@@ -180,7 +180,7 @@ needs("Linux").describe("the marker file that ties a volume to one migration (F6
     ["openbao-raft-set-aside", (ctx: AnyContext) => setAside.act(ctx)],
     ["openbao-raft-wipe-fresh", resetNewStore],
   ] as const) {
-    it(`Job ${name} gets the journal's migration id, and its step fails if the marker file names another migration`, async () => {
+    it(`makes the step fail if Job ${name}, which gets the journal's migration id, finds another id in it`, async () => {
       const id = (await empty.context.journal.run())?.id;
       empty.kube.onWrite(({ verb, path }) => {
         if (verb !== "create" || !path.endsWith("/jobs")) return;

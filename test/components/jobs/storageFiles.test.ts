@@ -181,7 +181,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
   for (const [toolset, toolsFor] of Object.entries(TOOLSETS)) {
     const run = (...jobs: Job[]) => jobs.map((job) => complete(job, toolsFor(job))).at(-1)!;
 
-    it(`migrates the entries of an untidy volume, and the cleanup leaves the rest, with ${toolset}`, () => {
+    it(`migrates only the entries of a volume that also has the user's files, and the cleanup leaves those files, if the scripts run with ${toolset}`, () => {
       const [before, entries] = [usersFiles(), [...OWN, ...OUTSIDE].sort()];
       const { zeroByte, malformed, temp } = run(BACKUP);
       assert.deepEqual([zeroByte, malformed, temp, listed("backup.manifest")], [0, 0, 0, entries]);
@@ -193,7 +193,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       assert.deepEqual(usersFiles(), before);
     });
 
-    it(`keeps the writes and the user's files in a rollback, with ${toolset}`, () => {
+    it(`leaves the user's files unchanged in the rollback that keeps the writes, if the scripts run with ${toolset}`, () => {
       const before = usersFiles();
       run(CARRY);
       const writes = filled([`logical/${MOUNT}/_db`, "custom/_new", "_new", "audit/_new"], entry("on Raft"));
@@ -225,7 +225,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
     });
 
   for (const [toolset, toolsFor] of Object.entries(TOOLSETS))
-    it(`reports the first top-level names of the other files as plain text, with ${toolset}`, () => {
+    it(`reports the first top-level names of the files that are not entries as plain text, if the scripts run with ${toolset}`, () => {
       for (const name of ["core.bak", "logical.old", "saved", "old", "backups", `logical/${MOUNT}.bak`])
         rmSync(at(name), { recursive: true });
       const { data } = complete(BACKUP, toolsFor(BACKUP))["otherFiles"] as OtherFiles;
@@ -247,7 +247,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       );
     });
 
-  it("agrees with the proof that every entry decrypts about which paths are OpenBao's own", () => {
+  it("treats the same paths as OpenBao's own as the check that decrypts every entry does", () => {
     const isOutside = outsideOwnPlaces([]);
     const keys = (paths: readonly string[]) => paths.map((path) => path.replace(/(^|\/)_([^/]*)$/, "$1$2"));
     assert.deepEqual(keys(OWN.filter((path) => !path.includes("/m1/"))).filter(isOutside), []);
@@ -264,7 +264,7 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
     );
   });
 
-  it("has the same names of OpenBao's own places in the scripts as in the program", () => {
+  it("has the same names of OpenBao's own entries and folders in the scripts as in the program", () => {
     const script = readFileSync(join(volume.scripts, "storageFiles.sh"), "utf8");
     const lists = [...script.matchAll(/^((?:CORE|SYS)_\w+)='(.*)'$/gm)].map(([, name, value]) => [
       name,
@@ -336,11 +336,11 @@ needs("Linux").describe("the rule that says which files are storage entries", fu
       volume.put(`${KEEP}/carried.manifest`, [...lines, ...added].sort().join(""));
     });
 
-    it("does not mistake today's shorter manifest for a write to the file storage", () =>
+    it("does not mistake the current release's shorter list of entries for a write to the file storage", () =>
       assert.equal(complete(CARRY)["superseded"], undefined));
 
     for (const [name, job] of Object.entries({ DISCARD_WRITES, KEEP_WRITES, CLEANUP }))
-      it(`leaves the user's copy unchanged in the Job ${name}`, () => {
+      it(`leaves the user's copy unchanged in ${name === "CLEANUP" ? "the cleanup" : `the rollback that ${name === "KEEP_WRITES" ? "keeps" : "discards"} the writes`}`, () => {
         const before = usersFiles();
         serveFromRaft(filled(IN_COPIES, FILE));
         complete(job);

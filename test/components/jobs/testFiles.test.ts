@@ -17,7 +17,7 @@ import { tempFolder } from "../../support/tempFolder";
 const IS_ROOT = process.getuid?.() === 0;
 const NOBODY = 65_534;
 
-needs("Linux").describe("testFiles.sh (I52)", () => {
+needs("Linux").describe("testFiles.sh, which tests the paths that a server needs (I52),", () => {
   let dir: string;
   beforeEach(() => {
     dir = tempFolder("test-files");

@@ -26,9 +26,9 @@ const ANSWERS = [
   ["works", "a running plugin", 200, ""],
 ] as const;
 
-describe("the help request to a mount", () => {
+describe("the help request that tests whether a mount works", () => {
   for (const [state, cause, status, error] of ANSWERS)
-    it(`reports "${state}" for ${cause}`, async () =>
+    it(`reports the mount's state as "${state}" for ${cause}`, async () =>
       assert.equal(await askMount(() => Promise.resolve({ status, body: { errors: [error] } })), state));
 
   it("is repeated once if it gets no answer", async () => {

@@ -45,7 +45,7 @@ async function chosen(
 
 describe("the resources of this program's containers (F59)", () => {
   for (const jobResources of [undefined, { limits: { memory: "2Gi" } }, SERVER])
-    it(`pass the gate under a quota without a LimitRange, with jobResources ${JSON.stringify(jobResources)}`, async () => {
+    it(`pass the gate under a quota without a LimitRange, if the config key jobResources is ${JSON.stringify(jobResources) ?? "not set"}`, async () => {
       const fixture = standaloneFixture();
       withQuota(ALL, fixture.kube);
       assert.equal(await gateFindings(fixture, { jobResources, jobImage: "tools" }), "");
@@ -86,7 +86,7 @@ describe("the resources of this program's containers (F59)", () => {
     assert.deepEqual((await chosen(withQuota(["limits.ephemeral-storage"]), configured)).probe, configured);
   });
 
-  it("are the same for a user who may not list the quotas", async () =>
+  it("are the same whether or not the user may list the quotas", async () =>
     assert.deepEqual(
       await chosen(withQuota(ALL).fail("get", `${NS}/resourcequotas`, 403)),
       await chosen(withQuota(ALL)),

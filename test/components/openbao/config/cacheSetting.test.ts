@@ -29,7 +29,7 @@ describe("the cache in the Raft config (F118)", () => {
     ["HCL that enables it", `disable_cache = false\n${HCL}`, "enabled"],
     ["a map that enables it", { ...MAP, disable_cache: false }, "enabled"],
   ] as const)
-    it(`is ${setting}, with exactly one disable_cache setting, if the source config is ${title}`, () => {
+    it(`is ${setting}, with exactly one disable_cache setting, if the store needs it disabled and the source config is ${title}`, () => {
       const made = raftConfig(source, { ...NAMES, disablesCache: true });
       assert.deepEqual(
         [cacheSetting(made), JSON.stringify(made).match(/disable_cache/gi)?.length],

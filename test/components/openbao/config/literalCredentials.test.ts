@@ -35,7 +35,7 @@ describe("a literal credential in harden.seal", () => {
     { extraObjects: [{ kind: "Secret", stringData: { key: "canary" } }] },
     { extraObjects: ["kind: Secret\nstringData:\n  key: canary\n"] },
   ])
-    it(`is found, and not quoted, in ${JSON.stringify(server)}`, () => {
+    it(`is reported, without being quoted, if the server's Helm values are ${JSON.stringify(server)}`, () => {
       assert.match(
         problem(server) ?? "",
         /^harden\.seal\.values contains a credential at server\.[\w.[\]]+$/,

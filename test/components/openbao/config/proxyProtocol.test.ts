@@ -12,7 +12,8 @@ function denied(behavior: string, list?: string): string[] {
 
 describe("a listener with the PROXY protocol", () => {
   for (const behavior of ["use_always", "allow_authorized"])
-    it(`denies nobody with ${behavior}`, () => assert.deepEqual(denied(behavior, '"192.0.2.0/24"'), []));
+    it(`denies no client if proxy_protocol_behavior is ${behavior}`, () =>
+      assert.deepEqual(denied(behavior, '"192.0.2.0/24"'), []));
 
   for (const [list, peers] of [
     ['"192.0.2.0/24,127.0.0.1"', ["::1", "10.1.2.3"]],
@@ -25,6 +26,6 @@ describe("a listener with the PROXY protocol", () => {
     ['"POD_IP,HOST_IP"', PEERS],
     [undefined, PEERS],
   ] as const)
-    it(`denies ${peers.join(" and ") || "nobody"} with deny_unauthorized and ${list ?? "no list"}`, () =>
+    it(`denies ${peers.join(" and ") || "no client"} if its behavior is deny_unauthorized and its authorized addresses are ${list ?? "not set"}`, () =>
       assert.deepEqual(denied("deny_unauthorized", list), peers));
 });

@@ -16,7 +16,7 @@ const SOURCES = {
 describe("a deployed Raft config whose store now needs a larger max_entry_size and disable_cache", () => {
   for (const [form, source] of Object.entries(SOURCES))
     for (const before of [{}, { maxEntrySize: 2_000_000 }])
-      it(`gets those settings exactly once, if it is ${form} and was generated with ${JSON.stringify(before)}`, () => {
+      it(`gets those settings exactly once, if it is ${form} and was generated with ${before.maxEntrySize ? "a smaller" : "no"} max_entry_size`, () => {
         const old = raftConfig(source, { ...OPTIONS, ...before });
         assert.equal(retunedConfig(old, { ...OPTIONS, ...before }), old);
         const needs = { maxEntrySize: 9_000_000, disablesCache: true };

@@ -16,7 +16,7 @@ describe("sourceStorage", () => {
     assert.deepEqual(sourceStorage('storage "raft" { path = "${p}" }'), { type: "raft", path: undefined });
   });
 
-  it("reads a heredoc", () => {
+  it("reads a path that is written as a heredoc", () => {
     assert.equal(sourceStorage('storage "file" {\n path = <<E\n/d\nE\n}\n').path, "/d\n");
   });
 });

@@ -43,7 +43,7 @@ describe("reads on standbys in the Raft config (F112)", () => {
     "HCL that has the setting only in a comment": `${HCL}# disable_standby_reads = false`,
   }))
     for (const replicas of [1, 3])
-      it(`are disabled for ${replicas} node(s) in ${form}`, () =>
+      it(`are disabled for ${replicas} node(s) if the source config is ${form}`, () =>
         assert.equal(standbyReadsSetting(raftConfig(source, { ...NAMES, replicas })), "disabled"));
 
   for (const [source, setting] of [
@@ -52,7 +52,7 @@ describe("reads on standbys in the Raft config (F112)", () => {
     [`disable_standby_reads = "true"\n${HCL}`, "disabled"],
     [JSON.stringify({ disable_standby_reads: false, ...MAP }), "allowed"],
   ] as const)
-    it(`stay as the user has set them: ${source.slice(0, 32)}`, () => {
+    it(`stay ${setting} if the user's config has ${source.split(/[\n,]/)[0]!.replace("{", "the JSON member ")}`, () => {
       const made = raftConfig(source, NAMES) as string;
       assert.deepEqual([standbyReadsSetting(made), made.match(/standby_reads/gi)?.length], [setting, 1]);
     });
@@ -87,7 +87,7 @@ describe("reads on standbys in the Raft config (F112)", () => {
     assert.match(text, /will have disable_standby_reads = true, so that clients read their own writes/);
   });
 
-  it("are assumed from OpenBao 2.5 on, and for an unknown version", () => {
+  it("are assumed to be a feature of OpenBao from 2.5 on, and for an unknown version", () => {
     const versions = ["2.4.4", "2.5.1", "2.6.2", "2.7.0", "2.10.0", "2.50.0", "2", undefined];
     assert.deepEqual(versions.filter(hasStandbyReads), versions.slice(1));
     assert.deepEqual(versions.filter(losesSettingInMerge), ["2.5.1", "2.6.2"]);

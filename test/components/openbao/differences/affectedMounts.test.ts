@@ -74,7 +74,7 @@ describe("findAffectedMounts, which looks for mounts that behave differently on 
       "stored-issuer forbidden-issuer",
     ],
   ] as const)
-    it(`reports ${ids || "nothing"} for ${title}`, async () =>
+    it(`reports ${ids ? `the difference "${ids.replace(" ", '" and the difference "')}"` : "no difference"} for ${title}`, async () =>
       assert.equal(Object.keys(await findAffectedMounts(serverWith(store), "t")).join(" "), ids));
 
   it("finds a mount in a nested namespace", async () => {

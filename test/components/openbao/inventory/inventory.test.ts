@@ -45,7 +45,7 @@ describe("takeInventory", () => {
     ["00:00:00", 0],
     ["00:00:01", 1],
   ] as const)
-    it(`leads to ${regressed} damaged item(s) if a secret created at 00:00:00 is read at ${readAt}, and the same version later has other content`, async () => {
+    it(`makes a version whose content later differs count as ${regressed ? "damaged if it was read a second after" : "changed, and not as damaged, if it was read in the second of"} the secret's creation`, async () => {
       const bao = new ModelOpenBao(modelContent());
       const answer = bao.request.bind(bao);
       let serverTime = Date.parse(`2020-01-01T${readAt}Z`);

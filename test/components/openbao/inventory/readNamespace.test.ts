@@ -56,7 +56,7 @@ describe("reading an OpenBao namespace that is locked or sealed", () => {
     "namespace is sealed": /^namespace "team\/a" is sealed, [^]*bao namespace unseal team\/a$/,
   };
   for (const [said, words] of Object.entries(closed))
-    it(`fails with its name and the command that opens it, and not as a lost leadership (${said})`, async () => {
+    it(`fails with its name and the command that opens it, and not as a lost leadership, if the server answers "${said}"`, async () => {
       const reply = { status: 503, body: { errors: [said] } };
       const bao = { where: "openbao-0", request: () => Promise.resolve(reply), close: () => undefined };
       await assert.rejects(new InventoryReader(bao, "token").read("team/a/", "sys/mounts"), prints(words));

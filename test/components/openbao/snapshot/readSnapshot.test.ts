@@ -178,7 +178,7 @@ describe("the test that the stored unseal key decrypts a snapshot (hazard F29)",
     ["another cluster's key", Buffer.alloc(32, 8).toString("base64")],
     ["a 33-byte key share", Buffer.alloc(33, 7).toString("base64")],
     ["a placeholder", "REPLACE_AFTER_INIT"],
-    ["nothing", ""],
+    ["an empty key", ""],
   ] as const) {
     it(`refuses ${title}`, () =>
       assert.throws(

@@ -6,7 +6,7 @@ import { modelContent, ModelOpenBao } from "../../../support/fakes/modelOpenBao"
 const ALL = { isLeftOut: () => false };
 const serverWith = (raw: Record<string, boolean>) => new ModelOpenBao({ ...modelContent(), raw });
 
-describe("openEntries", () => {
+describe("openEntries, which has a test server decrypt every storage entry,", () => {
   it("reaches the last entry of a large folder", async () => {
     const keys = Array.from({ length: 6000 }, (_, n) => `logical/kv/${n}`);
     const server = serverWith({
@@ -16,7 +16,7 @@ describe("openEntries", () => {
     assert.deepEqual(await openEntries(server, "token", ALL), { opened: 6000, unopened: ["logical/kv/z"] });
   });
 
-  it("does not pass an entry that is listed, but not found under the listed name", async () => {
+  it("reports an entry as not decrypted if it is listed, but not found under the listed name", async () => {
     const server = serverWith({ "core/a": true, "logical/kv/b": true });
     const bao = intercepted({ bao: () => server }, ({ method, path }) =>
       method === "PUT" && path.endsWith("/b")
@@ -26,7 +26,7 @@ describe("openEntries", () => {
     assert.deepEqual((await openEntries(bao, "token", ALL)).unopened, ["logical/kv/b"]);
   });
 
-  it("excuses in core/ only the entries outside the barrier, and reads no entry to tell them apart", async () => {
+  it("accepts undecryptable entries in core/ only if OpenBao stores them outside its encryption barrier, and reads no entry to tell them apart", async () => {
     const outside = [
       "keyring",
       "hsm/barrier-unseal-keys",

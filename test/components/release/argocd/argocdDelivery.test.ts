@@ -288,7 +288,7 @@ describe("delivery argocd: stage land", () => {
     assertResumed(fixture);
   });
 
-  it("shows the values below the dependency's name if the config names no checkout", async () => {
+  it("prints the Helm values to commit, nested under the chart dependency's name, if the config names no checkout", async () => {
     const fixture = await verified();
     await fixture.runAs(landGit);
     assert.match(fixture.said.at(-1) ?? "", /openbao:\n +server:[^]*replicas: 3/);
@@ -361,7 +361,7 @@ describe("delivery argocd: stage land below parent Applications", () => {
   });
 
   for (const status of [403, 400])
-    it(`passes if the patch of the parent is rejected with ${status}`, async () => {
+    it(`still resumes the Application if the request to refresh its parent is rejected with HTTP ${status}`, async () => {
       const fixture = (await waiting()).merged();
       addParent(fixture, "root", ["Application openbao"]);
       fixture.kube.fail("mergePatch", pathOf("root"), status);
@@ -369,7 +369,7 @@ describe("delivery argocd: stage land below parent Applications", () => {
       assertResumed(fixture);
     });
 
-  it("passes if Argo CD never refreshes the parent", async () => {
+  it("still resumes the Application if Argo CD never refreshes its parent", async () => {
     const fixture = (await waiting()).merged();
     const resources = [{ kind: "Application", name: "openbao", namespace: "argocd" }];
     fixture.kube.put(pathOf("root"), {
@@ -391,7 +391,7 @@ describe("delivery argocd: stage land below parent Applications", () => {
     assertResumed(fixture);
   });
 
-  it("passes if the parent's sync does not end", async () => {
+  it("still resumes the Application if its parent's sync does not end", async () => {
     const fixture = (await waiting()).merged();
     addParent(fixture, "root", ["Application openbao"]);
     await fixture.run(resume);

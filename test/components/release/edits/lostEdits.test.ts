@@ -134,7 +134,7 @@ describe("the search for manual edits that a Helm upgrade would undo", () => {
     ["ssa", { serverSideApply: "disabled" }, ""],
     ["csa", { force: true, serverSideApply: "enabled" }, "nodeSelector"],
   ] as const)
-    it(`predicts which edits Flux's next upgrade loses after apply method ${applyMethod} with spec.upgrade ${JSON.stringify(upgrade)}`, async () => {
+    it(`predicts that Flux undoes ${lost ? `the edit of ${lost.replace(" ", " and of ")}` : "no edit"} if the last apply was ${applyMethod === "ssa" ? "server" : "client"}-side and spec.upgrade is ${JSON.stringify(upgrade)}`, async () => {
       const fixture = editSet(
         new StepFixture("stop"),
         serverSet({ env }, { nodeSelector: { a: "1" } }),
@@ -146,7 +146,7 @@ describe("the search for manual edits that a Helm upgrade would undo", () => {
       assert.equal(["env", "nodeSelector"].filter((part) => finding.includes(`.${part}`)).join(" "), lost);
     });
 
-  describe("the Helm values that it proposes to keep an edit", () => {
+  describe("proposes Helm values to keep an edit, which", () => {
     const httpGet = { path: "/v1/sys/health", port: 8200, scheme: "HTTP" };
     const probed = (recorded: object, live: object): Promise<string> =>
       findingOf(
@@ -201,7 +201,7 @@ describe("the search for manual edits that a Helm upgrade would undo", () => {
     });
   });
 
-  describe("an edited value that may be secret", () => {
+  describe("hides an edited value that may be secret, so that it", () => {
     const variable = (name: string) => (value: string) => serverSet({ env: [{ name, value }] });
     const PLACES: Readonly<Record<string, (value: string) => object>> = {
       ...Object.fromEntries(
@@ -221,13 +221,13 @@ describe("the search for manual edits that a Helm upgrade would undo", () => {
         serverSet({ readinessProbe: { httpGet: { path: `/v1/sys/health?token=${value}`, port: 8200 } } }),
     };
     for (const [title, objectWith] of Object.entries(PLACES))
-      it(`is not shown in ${title}`, async () => {
+      it(`is not shown if it is in ${title.includes(" ") ? title : `the environment variable ${title}`}`, async () => {
         const finding = await findingOf(editSet(helm(), objectWith("hunter1"), objectWith("hunter2")));
         assert.match(finding, /a hidden text/);
         assert.doesNotMatch(finding, /hunter/);
       });
 
-    it("is not shown in the private key of a Route", async () => {
+    it("is not shown if it is the private key of a Route", async () => {
       const route = { apiVersion: "route.openshift.io/v1", kind: "Route", metadata: { name: "openbao" } };
       const fixture = recordObject(
         helm(),

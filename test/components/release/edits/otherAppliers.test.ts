@@ -30,10 +30,10 @@ describe("Helm's release record as the reference for finding manual edits, with 
     "kustomize-controller",
     "pulumi-kubernetes-1",
   ]) {
-    it(`is still used if ${manager} has applied only one object`, async () =>
+    it(`is still used if the field manager ${manager} has applied only one object`, async () =>
       assert.match(await findingOf(applied(manager, [STATEFUL_SET])), /is NodePort/));
 
-    it(`is reported as out of date, and not used, if ${manager} has applied the whole chart since`, async () => {
+    it(`is reported as out of date, and not used, if the field manager ${manager} has applied the whole chart since`, async () => {
       const { kube, context } = applied(manager, BOTH);
       const release = await readRelease(kube, context.input);
       const { edits, whyNot = "" } = await externalDelivery.undoneEdits(kube, context.input, release);

@@ -128,7 +128,8 @@ describe("whether Flux substitutes variables in a Kustomization's objects (F69)"
     [{ postBuild: { substituteStrategy: "Always" } }, true],
   ];
   for (const [spec, is] of cases)
-    it(`is ${is} with ${JSON.stringify(spec)}`, () => assert.equal(substitutes({ spec }), is));
+    it(`is ${is} if the Kustomization's spec is ${JSON.stringify(spec)}`, () =>
+      assert.equal(substitutes({ spec }), is));
 
   it("is passed to stage land, together with the inline variables except the replica count", async () => {
     const { context } = new StepFixture("land-git");

@@ -14,7 +14,7 @@ describe("the StatefulSet that a HelmRelease installs", () => {
     [{ values: { nameOverride: "vault" } }, "openbao/openbao-vault", 'a name without "vault"'],
   ];
   for (const [spec, place, why] of cases) {
-    it(`is ${place} for ${JSON.stringify(spec)}`, () => {
+    it(`is ${place.split("/").reverse().join(" in namespace ")} if the spec of HelmRelease openbao is ${JSON.stringify(spec)}`, () => {
       const found = installedName({ metadata: { name: "openbao", namespace: "openbao" }, spec });
       assert.equal(`${found.namespace}/${found.statefulSet}`, place);
       assert.equal(found.why, why);

@@ -93,7 +93,7 @@ describe("a ResourceSet that applies the HelmRelease", () => {
     await fixture.done("land-git");
   }
 
-  it("is recorded, disabled and shielded from its Kustomization before the HelmRelease is suspended", async () => {
+  it("is disabled, and excluded from its Kustomization's reconciliation, after its original setting is recorded and before the HelmRelease is suspended", async () => {
     setUp(STANDALONE, { [SET_RECONCILE]: "enabled" });
     runOperator(fixture.kube, RELEASE);
     await fixture.runAs(pause);

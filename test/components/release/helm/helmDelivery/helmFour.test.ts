@@ -21,7 +21,7 @@ describe("a release that Helm 4 may have applied server-side (F54)", () => {
     ["csa", "v4.2.4", false],
     [undefined, "v4.2.4", false],
   ] as const) {
-    it(`is upgraded ${forced ? "with" : "without"} --force-conflicts if its recorded apply method is ${applyMethod ?? "missing"} and Helm is ${version}`, async () => {
+    it(`is upgraded ${forced ? "with" : "without"} --force-conflicts if its recorded apply method is ${applyMethod ? `${applyMethod === "ssa" ? "server" : "client"}-side` : "missing"} and Helm is ${version}`, async () => {
       helm.answers({ version });
       const revision = { revision: 4, values: STANDALONE, ...(applyMethod && { applyMethod }) };
       const fixture = (await new HelmFixture("flip", [revision]).carried()).applying(helm, "raft");
