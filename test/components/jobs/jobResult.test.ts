@@ -100,8 +100,12 @@ describe("the result of a Job", () => {
       ]);
     });
 
-  for (const log of ["@copied 3\n", '@result 0 {"entri', "@result 0 \n"])
-    it(`is reported as missing if the log ends early with ${JSON.stringify(log)} (hazard F16)`, async () => {
+  for (const [log, where] of [
+    ["@copied 3\n", "after a progress line"],
+    ['@result 0 {"entri', "in the middle of the result line"],
+    ["@result 0 \n", "with a result line that has only the exit code"],
+  ] as const)
+    it(`is reported as missing if the log ends early, ${where} (hazard F16)`, async () => {
       saysInItsLog(log);
       setTimeout(() => jobEnds("Complete"), 100);
       await assert.rejects(runJob(fixture.context, JOB), /left no result/);

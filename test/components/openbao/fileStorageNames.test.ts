@@ -5,22 +5,25 @@ const unfit = (...names: string[]) =>
   unfitKeys(names.map((name) => `logical/m/${name}`)).map(({ key }) => key.slice(10));
 
 describe("the keys of Raft that file storage cannot hold (hazard F67)", () => {
-  for (const [names, found] of [
-    [["a..b"], "a..b"],
-    [["d//c", "d/c"], "d//c"],
-    [["d/./c"], "d/./c"],
-    [["folder/"], "folder/"],
-    [["two\nlines"], "two\nlines"],
-    [["n".repeat(250)], "n".repeat(250)],
-    [["ü".repeat(125)], "ü".repeat(125)],
-    [[`${"n".repeat(256)}/x`], `${"n".repeat(256)}/x`],
-    [["n", "n.temp"], "n.temp"],
-    [["x", "_x/y"], "_x/y"],
-    [["deep/x", "deep/_x/y/z"], "deep/_x/y/z"],
-    [["x", "_x.temp/y"], "_x.temp/y"],
+  for (const [names, found, title] of [
+    [["a..b"], "a..b", "with two dots in a row"],
+    [["d//c", "d/c"], "d//c", "with two slashes in a row"],
+    [["d/./c"], "d/./c", "with a single dot as a folder name"],
+    [["folder/"], "folder/", "that ends with a slash"],
+    [["two\nlines"], "two\nlines", "with a line break"],
+    [["n".repeat(250)], "n".repeat(250), "whose name has 250 bytes"],
+    [["ü".repeat(125)], "ü".repeat(125), "whose name has 250 bytes in only 125 characters"],
+    [[`${"n".repeat(256)}/x`], `${"n".repeat(256)}/x`, "with a folder name of 256 bytes"],
+    [["n", "n.temp"], "n.temp", "whose file would be another key's temporary file"],
+    [["x", "_x/y"], "_x/y", "whose folder would be another key's file"],
+    [
+      ["deep/x", "deep/_x/y/z"],
+      "deep/_x/y/z",
+      "with a folder in the middle of its path that would be another key's file",
+    ],
+    [["x", "_x.temp/y"], "_x.temp/y", "whose folder would be another key's temporary file"],
   ] as const)
-    it(`include ${JSON.stringify(found.slice(0, 20))} (${Buffer.byteLength(found)} bytes), in a list of ${names.length} key(s)`, () =>
-      assert.deepEqual(unfit(...names), [found]));
+    it(`include a key ${title}`, () => assert.deepEqual(unfit(...names), [found]));
 
   it("do not include names that only resemble such keys, or are just within the length limit", () => {
     const names = [
