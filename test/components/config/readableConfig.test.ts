@@ -55,7 +55,7 @@ describe("a config with one invalid key", () => {
   });
 
   for (const broken of [{ namespace: "Open Bao" }, { keySecret: { name: "Keys!" } }, { delivery: "Helm" }])
-    it(`gets only the finding about that key, and none that follow from its default, for ${JSON.stringify(broken)}`, async () => {
+    it(`gets only one finding, and none that follow from using the key's default instead, if the invalid setting is ${JSON.stringify(broken)}`, async () => {
       const fixture = helmFixture();
       fixture.kube.drop(SECRET);
       const { report } = await runGate(parseConfig({ stage: "network", ...broken }), fixture.access);

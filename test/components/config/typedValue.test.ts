@@ -45,7 +45,7 @@ describe("config keys of type string", () => {
   const paths = textPaths(configSchema);
 
   for (const path of paths)
-    it(`stay strings even if they look like a number, a boolean or a date: ${path.join(".")}`, () => {
+    it(`include ${path.join(".")}, whose value stays a string even if it looks like a number, a boolean or a date`, () => {
       for (const [value, text] of [
         [123, "123"],
         ["0123", "0123"],

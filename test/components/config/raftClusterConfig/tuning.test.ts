@@ -57,8 +57,8 @@ async function bothConfigs(
   return { live: live.raftConfig, landed: (parse(text) as Release).spec.values.server.ha.raft.config };
 }
 
-describe("Raft's max_entry_size and performance_multiplier in the server config", () => {
-  it("are written into an HCL or map config if they are set, and are left out otherwise", () => {
+describe("Raft's tuning settings in the server config", () => {
+  it("include max_entry_size and performance_multiplier, in an HCL or map config, only if those are set", () => {
     const tuned = { ...NAMES, maxEntrySize: 2_097_152, performanceMultiplier: 1 };
     assert.match(
       raftConfig(FILE, tuned) as string,
@@ -69,26 +69,26 @@ describe("Raft's max_entry_size and performance_multiplier in the server config"
     assert.doesNotMatch(raftConfig(FILE, NAMES) as string, /performance_multiplier|max_entry_size/);
   });
 
-  it("allow for twice the largest value plus its key, because Raft counts both (I13)", () => {
+  it("have a max_entry_size that allows for twice the largest value plus its key, because Raft counts both (I13)", () => {
     const fileOf = (value: number) => Math.floor((value * 4) / 3 / 2);
     const limit = 1024 * 1024;
     assert.equal(maxEntryBytes(fileOf(limit - 33 * 1024)), limit);
     assert.equal(maxEntryBytes(fileOf(limit - 32 * 1024)), 2 * limit);
   });
 
-  it("come with a larger max_transaction_size if the largest entry needs that (I13)", () => {
+  it("include a max_transaction_size of 16 MiB if max_entry_size is 8 MiB, and none if it is 4 MiB (I13)", () => {
     const text = (mib: number) => raftConfig(FILE, { ...NAMES, maxEntrySize: mib * 1024 * 1024 }) as string;
     assert.doesNotMatch(text(4), /max_transaction_size/);
     assert.match(text(8), /max_entry_size = "8388608"\n {2}max_transaction_size = "16777216"\n/);
   });
 
-  it("are the same in the commit as in the cluster, so that stage land does not lower the limit (I13)", async () => {
+  it("are the same in the Git commit as in the cluster, so that stage land does not lower the limit on an entry's size (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000);
     assert.match(String(live), /performance_multiplier = "1"\n.*max_entry_size = "4194304"/);
     assert.equal(landed, live);
   });
 
-  it("allow for a larger entry that step key-proof-cutover has found since stage backup (I13)", async () => {
+  it("have a max_entry_size that allows for a larger entry that step key-proof-cutover has found since stage backup (I13)", async () => {
     const { live, landed } = await bothConfigs({}, 2_000_000, "backup");
     assert.match(String(live), /max_entry_size = "4194304"/);
     assert.equal(landed, live);
@@ -100,7 +100,7 @@ describe("Raft's max_entry_size and performance_multiplier in the server config"
     assert.equal(landed, live);
   });
 
-  it("are refused, with the config key's name, if the multiplier is not a whole number from 1 to 10", () => {
+  it("are refused, with the config key's name, if performanceMultiplier is not a whole number from 1 to 10", () => {
     for (const performanceMultiplier of [0, 11, 1.5, "fast"]) {
       const result = parseConfig({ stage: "network", performanceMultiplier });
       assert.ok(!result.ok);

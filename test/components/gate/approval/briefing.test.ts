@@ -57,7 +57,7 @@ describe("the briefing that the command stage shows before it asks for approval"
   });
 
   for (const state of UNWATCHED)
-    it(`says that the cutover continues, and does not ask to stop the server, if its pod restarted after a run died in step stop (${state})`, async () => {
+    it(`says that the cutover continues, and does not ask to stop the server, if a run died in step stop and the pod's restart, which copies the data, is in the state "${state}"`, async () => {
       const text = await briefed(unwatchedCutover(state), { stage: "cutover", replicas: 1 });
       assert.match(
         text,
@@ -83,7 +83,7 @@ describe("the briefing that the command stage shows before it asks for approval"
     ["4", 30],
     ["100m", 39],
   ] as const)
-    it(`estimates the outage from the times of the trial migration, if the server's CPU limit is ${cpu}`, async () => {
+    it(`estimates the outage from the times of the trial migration, if the server's CPU limit is ${cpu ?? "not set"}`, async () => {
       const fixture = withJournal(standaloneFixture(), [...UNTIL_BACKUP, ["trial", "done", TIMES]]);
       const containers = [{ name: "openbao", resources: { limits: { cpu } } }];
       fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers } } } });
@@ -116,7 +116,7 @@ describe("the briefing that the command stage shows before it asks for approval"
     ["secret", "OnDelete", "9 s (including 2 s for this machine's distance from the cluster)"],
     ["secret", "RollingUpdate", "19 s (including 12 s for this machine's distance from the cluster)"],
   ] as const)
-    it(`adds this machine's network round trips to the outage where they matter, with unseal ${unseal} and update strategy ${type}`, async () => {
+    it(`estimates an outage of ${outage} if a round trip to the cluster takes 200 ms, the config key unseal is ${unseal} and the update strategy is ${type}`, async () => {
       const fixture = beforeCutover();
       Object.assign(fixture.kube, { roundTripMs: 200 }).patch(STATEFUL_SET, {
         spec: { updateStrategy: { type } },
@@ -136,7 +136,7 @@ describe("the briefing that the command stage shows before it asks for approval"
       assert.ok(text.includes(`Outage about ${outage} on a local disk`), text);
     });
 
-  it("adds the time of the user's init containers to the outage, but not that of a sidecar or of an earlier copy-to-raft container", async () => {
+  it("adds the time of the user's init containers to the estimate of the outage, but not that of a sidecar or of an earlier copy-to-raft container", async () => {
     const startedAt = "2026-11-01T00:00:00Z";
     const ran = (name: string, seconds: number) => ({
       name,
@@ -321,7 +321,7 @@ describe("the briefing that the command stage shows before it asks for approval,
     assert.match(text, /Argo CD the automatic sync of argocd\/openbao is switched off/);
   });
 
-  it("mentions neither values to keep from stage land nor Argo CD, if there is no Argo CD", async () => {
+  it("mentions neither Argo CD nor Helm values that the user must keep, before stage land in a cluster without Argo CD", async () => {
     assert.doesNotMatch(await briefed(source(), LAND), /values to keep|Argo CD/);
   });
 

@@ -18,13 +18,13 @@ async function screens(fixture: GateFixture, observed: Record<string, unknown>):
   return [formatReport(report), lines.join("\n"), outage.join("\n")];
 }
 
-describe("the files that only the first server has", () => {
+describe("files on the first server's volume that are not storage entries", () => {
   it("are named in the preview and in the question before the outage", async () => {
     for (const screen of await screens(standaloneFixture(), { otherFiles }))
       assert.match(screen, /^ {2}- data volume: "logs\/"$/m);
   });
 
-  it("add no line if the journal records none, or if the server is on Raft", async () => {
+  it("are not mentioned in the preview or in the question before the outage if the journal records none, or if the server is on Raft", async () => {
     const shown = [await screens(standaloneFixture(), {}), await screens(raftFixture(), { otherFiles })];
     assert.doesNotMatch(shown.join(), /not storage entries/);
   });

@@ -47,7 +47,7 @@ describe("the list of what behaves differently on Raft", () => {
   });
 
   for (const [title, fixture, more] of [
-    ["keepCache", standaloneFixture, { keepCache: true }],
+    ["the config key keepCache", standaloneFixture, { keepCache: true }],
     [
       "the user's own disable_cache = false",
       () => withSecondFile(standaloneFixture(), "2.4.0", "disable_cache = false"),

@@ -42,7 +42,7 @@ describe("the screen of a preview in a multi-stage run", () => {
     );
   });
 
-  it("shows the counted storage entries before the outage, and keeps the subject of the approval unless the config changes", async () => {
+  it("shows the counted storage entries before the outage, and keeps the hash that identifies what the user has approved, unless the config changes", async () => {
     const first = await screenIn(standaloneFixture(), { stage: "network" });
     const fixture = withJournal(standaloneFixture(), UNTIL_BACKUP);
     const second = await screenIn(fixture, { stage: "cutover" });

@@ -13,6 +13,6 @@ describe("the question before the cutover", () => {
   it("says that the trial migration could not test some needed files, and refers to its warning", async () =>
     assert.match(await questionAfter({ needsNotProven: 2 }), /Not proven .* files .*warning I52/));
 
-  it("has no such line if the trial migration has tested every file", async () =>
+  it("does not mention untested files if the trial migration has tested every file", async () =>
     assert.doesNotMatch(await questionAfter({}), /I52/));
 });

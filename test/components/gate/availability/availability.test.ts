@@ -94,8 +94,8 @@ describe("the status command's report on availability, without a token,", () => 
   });
 
   for (const [cause, make] of Object.entries({
-    value: () => landed(true),
-    probe: () => landed(false, WEAK_PROBE),
+    "Helm value publishNotReadyAddresses": () => landed(true),
+    "readiness probe": () => landed(false, WEAK_PROBE),
   }))
     it(`does not advise to change the ${cause} if an unsealer could then no longer reach sealed servers through the Service`, async () => {
       const fixture = make();

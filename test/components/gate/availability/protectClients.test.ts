@@ -10,7 +10,7 @@ import { gateFindings, gateRow } from "../../../support/gate/gateRow";
 
 const withProbe = (probe?: object | null) => withServices(standaloneFixture(), true, probe);
 
-describe("the first preview's advice against traffic to a sealed server", () => {
+describe("the gate's advice on keeping clients' traffic away from a sealed server", () => {
   it("is absent with the chart's defaults, and for a single server", async () => {
     assert.equal((await gateRow(withProbe(), "sealed-traffic")).outcome, "PASS");
     assert.equal((await gateRow(withProbe(null), "sealed-traffic", { replicas: 1 })).outcome, "NONE");
@@ -21,7 +21,7 @@ describe("the first preview's advice against traffic to a sealed server", () => 
     ["/v1/sys/health?uninitcode=200&standbycode=204&sealedcode=500", "standbycode=204&sealedcode=500"],
     ["/v1/sys/seal-status", "standbyok=true"],
   ])
-    it(`replaces the readiness probe ${path} with a path that no check objects to`, async () => {
+    it(`is to replace the readiness probe's path ${path} with a path that no check objects to`, async () => {
       const cure = `/v1/sys/health?${query}`;
       const text = (await gateFindings(withProbe({ httpGet: { path } }))).replace(/\s+/g, " ");
       assert.ok(text.includes(`others: server: readinessProbe: path: ${cure} Let Flux`), text);
@@ -31,14 +31,14 @@ describe("the first preview's advice against traffic to a sealed server", () => 
       assert.equal(await gateFindings(cured), await gateFindings(withProbe()));
     });
 
-  it("enables a missing readiness probe, and sets OnDelete to avoid a rolling update", async () => {
+  it("is to enable a missing readiness probe, and to set the update strategy OnDelete to avoid a rolling update", async () => {
     const fixture = withProbe(null).patch(STATEFUL_SET, {
       spec: { updateStrategy: { type: "RollingUpdate" } },
     });
     assert.match(await gateFindings(fixture), /enabled: true\s+path: \S+\s+updateStrategyType: OnDelete/);
   });
 
-  it("changes only the publishNotReadyAddresses value that the user has set", async () => {
+  it("is to change only the publishNotReadyAddresses value that the user has set", async () => {
     const fixture = withProbe().patch(RELEASE, {
       spec: { values: { ui: { publishNotReadyAddresses: true } } },
     });

@@ -62,7 +62,7 @@ describe("the status command's warning about stale reads on standbys (F112)", ()
     [{ git: { checkout: ".", helmRelease: "bao.yaml", branch: "b" } }, /is in bao\.yaml in Git: .* Let Flux/],
     [{ helmRelease: { dependency: "safe" } }, /server\.ha\.raft\.config below safe/],
   ] as const)
-    it(`says where and how to change the Helm values with the config ${JSON.stringify(values)}`, async () => {
+    it(`says where and how to change the Helm values, if the stack's config has ${JSON.stringify(values)}`, async () => {
       const advice = staleReadsOf(await cluster("2.6.2").readState(), configOf(values));
       assert.match(printed(advice?.fix ?? []).replace(/\s+/g, " "), words);
     });

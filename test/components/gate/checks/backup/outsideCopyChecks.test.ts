@@ -79,7 +79,7 @@ describe("the config key backup", () => {
     ["backup.snapshotFile", { carry: "none", snapshot: { file: "a.snap" }, ...SNAPSHOT }],
     ["backup.file", { carry: "none", snapshot: { file: "a.snap" }, backup: { file: "a" } }],
   ] as const)
-    it(`is refused if two of the files would have the same name, as in ${JSON.stringify(values)}`, () => {
+    it(`is refused if two backup or snapshot files would have the same path, as in the config ${JSON.stringify(values)}`, () => {
       const result = parseConfig({ stage: "network", ...values });
       assert.deepEqual(result.ok ? [] : result.findings.map((one) => one.key), [`openbao-migration:${key}`]);
     });

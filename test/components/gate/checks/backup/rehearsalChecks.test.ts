@@ -69,7 +69,7 @@ describe("the check rehearsal-evidence", () => {
     ["argocd", "shamir", "NONE"],
     ["external", "shamir", "NONE"],
   ])
-    it(`applies to stage harden only where a rehearsal can run that stage (delivery ${delivery}, seal ${type})`, async () => {
+    it(`${outcome === "FAIL" ? "requires a" : "requires no"} rehearsal of stage harden with delivery ${delivery} and a ${type} seal`, async () => {
       const fixture = landed();
       for (const { seal } of Object.values(fixture.servers)) seal["type"] = type;
       const values = { stage: "harden", delivery, harden: { rootToken: "revoke" } };
@@ -136,7 +136,7 @@ describe("the check rehearsal-evidence", () => {
   });
 
   for (const part of Object.keys(PLAN) as (keyof PlanParts)[]) {
-    it(`fails if the plan's ${part} differs from the rehearsal's, and names both values (F64, F66)`, async () => {
+    it(`fails if the field "${part}" of the migration plan differs from the rehearsal's, and names both values (F64, F66)`, async () => {
       const fixture = standaloneFixture();
       const answer = await ask(fixture, (await rehearsed(fixture, RECENT, { [part]: "other" }))());
       assert.equal(answer.outcome, "FAIL");
@@ -267,7 +267,7 @@ describe("the check rehearsal-evidence", () => {
         "PASS",
       ));
 
-    it("does not accept it for the cutover, for stage harden, for another plan, or for a stage that was not rehearsed", async () => {
+    it("does not accept that evidence for the cutover, for stage harden, for another plan, or for a stage that was not rehearsed", async () => {
       const view = await rehearsed(standaloneFixture());
       const outcomes = [
         await outcome(standaloneFixture(), view(STAGES), { stage: "cutover" }),

@@ -37,7 +37,7 @@ describe("gate check servers-scraped", () => {
   });
 
   for (const storage of ["file", "raft"])
-    it(`prints a copy of the chart's monitor on ${storage} storage, and passes once that copy exists`, async () => {
+    it(`prints a copy of the chart's ServiceMonitor that scrapes all servers, with ${storage} storage, and passes once that copy exists`, async () => {
       const tlsConfig = { serverName: "bao.example.com", ca: { secret: { name: "tls", key: "ca.crt" } } };
       const fixture = withChartMonitor(standaloneFixture(), { storage, endpoint: { tlsConfig } });
       const { verdict, copy } = await scraped(fixture);
@@ -59,11 +59,11 @@ describe("gate check servers-scraped", () => {
       assert.equal((await scraped(withMonitor(fixture, copy, copy.metadata))).verdict, "pass");
     });
 
-  it("also warns for one node, because a sealed server is not the active one", async () => {
+  it("warns of the chart's ServiceMonitor even in a migration to one node, because a sealed server is not the active one", async () => {
     assert.equal((await scraped(withChartMonitor(standaloneFixture()), { replicas: 1 })).verdict, "fail");
   });
 
-  it("keeps the token and only one metric if the listener requires the token, because standbys then give the leader's metrics", async () => {
+  it("prints a ServiceMonitor that sends the token and keeps only the metric core_unsealed if the listener requires the token, because standbys then give the leader's metrics", async () => {
     const own = { action: "drop", regex: "x" };
     const endpoint = { ...TOKEN, metricRelabelings: [own] };
     const { copy, fix } = await scraped(withChartMonitor(standaloneFixture(), { endpoint, isOpen: false }));
@@ -72,7 +72,7 @@ describe("gate check servers-scraped", () => {
     assert.match(fix, /up\{job="openbao-internal"\} == 0/);
   });
 
-  it("keeps every metric if the monitor sends a token that the listener does not require", async () => {
+  it("prints a ServiceMonitor that keeps every metric if the chart's monitor sends a token that the listener does not require", async () => {
     const { copy } = await scraped(withChartMonitor(standaloneFixture(), { endpoint: TOKEN }));
     assert.deepEqual(copy.spec.endpoints, [{ ...ENDPOINT, ...TOKEN }]);
   });
@@ -84,7 +84,7 @@ describe("gate check servers-scraped", () => {
     assert.doesNotMatch(fix, /hunter2/);
   });
 
-  it("warns of a monitor on a Service for the first pod, and replaces a port name that the headless Service lacks", async () => {
+  it("warns of a monitor on a Service for the first pod, and prints a copy with the target port instead of a port name that the headless Service lacks", async () => {
     const fixture = withService(
       standaloneFixture(),
       "metrics",
@@ -140,7 +140,7 @@ describe("gate check servers-scraped", () => {
     assert.equal((await scraped(fixture)).verdict, "not-applicable");
   });
 
-  it("reads the namespace if it may not read all, and has no result if it may read neither", async () => {
+  it("reads the monitors in OpenBao's namespace if it may not list them cluster-wide, and has no result if that is forbidden too", async () => {
     const fixture = withChartMonitor(standaloneFixture());
     fixture.kube.answer("*", MONITORING, () => ({})).fail("*", /v1\/(service|pod)monitors$/, 403);
     assert.equal((await scraped(fixture)).verdict, "fail");

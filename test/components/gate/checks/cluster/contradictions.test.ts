@@ -19,7 +19,7 @@ async function outcome(fixture: GateFixture, values: Record<string, unknown>, is
 
 describe("a config that differs from the settings that the migration has stored", () => {
   for (const values of [NONE, { delivery: "external" }, { performanceMultiplier: 5 }])
-    it(`is refused with ${JSON.stringify(values)}, but only between the stop and stage land`, async () => {
+    it(`is refused if it now has ${JSON.stringify(values)}, but only from the server's stop in the cutover until stage land`, async () => {
       assert.equal(await outcome(sealedInCutover(), values), "FAIL");
       const rolledBack = withJournal(standaloneFixture(), [...UNTIL_UNSEAL, ["rollback-resume", "done"]]);
       for (const fixture of [withJournal(standaloneFixture(), UNTIL_BACKUP), rolledBack, landed()])
@@ -33,7 +33,7 @@ describe("a config that differs from the settings that the migration has stored"
     );
   });
 
-  it("is accepted if the settings were first stored after the stop", async () => {
+  it("is accepted if the settings were first stored after the server's stop in the cutover", async () => {
     assert.equal(await outcome(sealedInCutover(), { performanceMultiplier: 5 }, true), "PASS");
   });
 

@@ -58,7 +58,7 @@ describe("the gate lets stage harden continue after a killed run (I45)", () => {
     assert.deepEqual(await blocking(changing(), { seal: { stanza: STANZA, values } }), []);
   });
 
-  it("if there are leases, which matter only to the last step", async () => {
+  it("if OpenBao has leases, which matter only to the last step, the revocation of the root token", async () => {
     const fixture = changing();
     fixture.servers["openbao-0"]!.leases = 1;
     assert.deepEqual(await blocking(fixture, { rootToken: "revoke" }), []);

@@ -12,7 +12,7 @@ async function remedyFor(metadata: object): Promise<string> {
 const writtenBy = (manager: string) => ({ managedFields: [{ manager }] });
 
 describe("the advice for a key Secret that another tool writes (I49)", () => {
-  it("has Flux's annotation for a Secret that a Kustomization applies", async () => {
+  it("includes the command that sets Flux's annotation reconcile=disabled, if a Kustomization applies the Secret", async () => {
     assert.match(
       await remedyFor(writtenBy("kustomize-controller")),
       /kubectl -n openbao annotate secret openbao-unseal kustomize\.toolkit\.fluxcd\.io\/reconcile=disabled/,

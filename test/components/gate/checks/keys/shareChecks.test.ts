@@ -127,7 +127,7 @@ describe("the config key keyFile", () => {
     ["harden", { harden: { rootToken: "revoke" }, tokenFile: "token" }],
     ["git.keySecret", { git: { checkout: ".", helmRelease: "a.yaml", keySecret: "k.yaml" } }],
   ] as const)
-    it(`is refused together with ${JSON.stringify(values)}`, () => {
+    it(`is refused if the config also has ${JSON.stringify(values)}`, () => {
       assert.deepEqual(
         findings(values).map((one) => one.key),
         [`openbao-migration:${key}`],

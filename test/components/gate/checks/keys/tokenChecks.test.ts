@@ -41,7 +41,7 @@ describe("a revoked or expired token (F27)", () => {
     ["2.5.10", true],
     ["2.6.2", true],
   ] as const)
-    it(`gets a remedy that makes a new token ${needsRestart ? "with" : "without"} a restart on OpenBao ${version}`, async () => {
+    it(`gets advice on making a new token that ${needsRestart ? "asks" : "does not ask"} for a restart on OpenBao ${version}`, async () => {
       const findings = await gateFindings(withRevokedToken(standaloneFixture(), version));
       assert.match(findings, /security\.md#if-you-have-no-valid-token/);
       assert.equal(findings.includes("a setting in the listener, and a restart"), needsRestart);

@@ -36,22 +36,22 @@ const judge = (fixture: GateFixture, values = {}) =>
 
 describe("a deny rule of Cilium (F44)", () => {
   for (const [title, rules] of Object.entries({
-    "an empty rule": ingress({}),
-    "egress to a single outside address": egress({ toCIDR: ["192.0.2.1/32", "2001:db8::1/128"] }),
-    "egress to a range that excludes the API server": egress({
+    "is empty": ingress({}),
+    "denies egress to a single outside address": egress({ toCIDR: ["192.0.2.1/32", "2001:db8::1/128"] }),
+    "denies egress to a range that excludes the API server": egress({
       toCIDRSet: [{ cidr: "10.0.0.0/8", except: ["10.0.0.0/24"] }],
     }),
-    "ingress from the world": ingress({ fromEntities: ["world"] }),
-    "ingress from all addresses": ingress({ fromCIDR: ["0.0.0.0/0"] }),
-    "other pods": egress({ toEndpoints: [{ matchLabels: { app: "shop" } }] }),
-    "an empty list of peers": ingress({ fromEndpoints: [], ...on("8201") }),
-    "another port": egress({ toEntities: ["all"], ...on("25") }),
-    "another protocol": ingress(on("8201", { protocol: "UDP" })),
-    "egress to DNS servers outside the cluster": egress({ toEntities: ["world"], ...on("53") }),
-    ICMP: ingress({ fromEntities: ["all"], icmps: [{ fields: [{ type: 8 }] }] }),
-    "Istio's port 15008 if ambient mode is not used": ingress(on("15008")),
+    "denies ingress from the world": ingress({ fromEntities: ["world"] }),
+    "denies ingress from all addresses": ingress({ fromCIDR: ["0.0.0.0/0"] }),
+    "denies egress to unrelated pods": egress({ toEndpoints: [{ matchLabels: { app: "shop" } }] }),
+    "has an empty list of peers": ingress({ fromEndpoints: [], ...on("8201") }),
+    "denies only a port that Raft does not need": egress({ toEntities: ["all"], ...on("25") }),
+    "denies only UDP on Raft's port 8201": ingress(on("8201", { protocol: "UDP" })),
+    "denies egress to DNS servers outside the cluster": egress({ toEntities: ["world"], ...on("53") }),
+    "denies ICMP": ingress({ fromEntities: ["all"], icmps: [{ fields: [{ type: 8 }] }] }),
+    "denies Istio's port 15008 if ambient mode is not used": ingress(on("15008")),
   }))
-    it(`does not stop the run if it denies ${title}`, async () =>
+    it(`does not stop the run if it ${title}`, async () =>
       assert.equal((await judge(denying(rules))).blocked, false));
 
   for (const [what, rules] of [
@@ -63,12 +63,12 @@ describe("a deny rule of Cilium (F44)", () => {
     ["the API server", egress({ toCIDR: ["10.0.0.0/8"] })],
     ["the API server", egress(on("6443"))],
   ] as const)
-    it(`stops the run if it blocks traffic that Raft needs, as ${JSON.stringify(rules)} does`, async () => {
+    it(`stops the run if it blocks ${what}, which Raft needs, as the rule ${JSON.stringify(rules)} does`, async () => {
       const { outcome, found } = await judge(denying(rules));
       assert.match(`${outcome} ${found}`, new RegExp(`^FAIL \\w+ x has a deny rule for ${what}[^,]*$`));
     });
 
-  it("stops the run if it denies port 15008 in Istio's ambient mode", async () => {
+  it("is reported if it denies port 15008 in Istio's ambient mode", async () => {
     const labels = { "istio.io/dataplane-mode": "ambient" };
     assert.match(
       (await judge(denying(ingress(on("15008"))).patch(NS, { metadata: { labels } }))).found,

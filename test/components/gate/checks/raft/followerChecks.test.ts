@@ -46,7 +46,7 @@ const waiver = (check: string) => ({ waivers: [{ check, reason: "known", expires
 
 describe("a hazard that keeps a follower from joining", () => {
   for (const { check, title, plant } of followerHazards.filter((one) => !WARNINGS.includes(one.check)))
-    it(`stops the first preview, but not a migration to one node: ${title}`, async () => {
+    it(`stops the first preview, except in a migration to one node, if the gate finds ${title}`, async () => {
       const stops = async (replicas: number) =>
         (await reportOn(planted(plant), { replicas })).rows.filter(({ outcome }) => outcome === "FAIL");
       assert.deepEqual([(await stops(3)).map((row) => row.check.id), await stops(1)], [[check], []]);
@@ -107,7 +107,7 @@ describe("the gate does not object to a setting that is harmless to followers, s
   });
 });
 
-describe("files that only the first server has (I52)", () => {
+describe("files and folders that every server needs, but that only the first server may have (I52)", () => {
   const onData = (settings: string, pod: Record<string, unknown> = {}, fixture = standaloneFixture()) =>
     withServer(
       withListener(fixture, `address = "[::]:8200"\n}\n${settings}\ntelemetry {`),
@@ -116,7 +116,7 @@ describe("files that only the first server has (I52)", () => {
     );
   const PLUGINS = 'plugin_directory = "/openbao/data/plugins"';
 
-  it("include the folder of an audit device that was enabled through the API, whose remedy has no restart", async () => {
+  it("include the folder of an audit device that was enabled through the API, for which the gate advises to create the folder and not to restart", async () => {
     const fixture = onData("");
     const options = { file_path: "/openbao/data/trail/a.log" };
     fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
@@ -137,18 +137,21 @@ describe("files that only the first server has (I52)", () => {
   });
 
   const TRIALS: Record<string, [journal: Entries, outcome: string]> = {
-    "block the followers after a trial for one server": [
+    "block stage replicas if the trial migration was for one server": [
       [["trial-cutover", "done", { isForOneServer: true }]],
       "FAIL",
     ],
-    "block the followers after stage replicas has passed with one server": [
+    "block adding followers if stage replicas has already passed with one server": [
       [["apply-replicas", "done", { peers: ["openbao-0"] }]],
       "FAIL",
     ],
-    "do not block the followers after a trial for three servers": [[["trial-cutover", "done"]], "DONE"],
+    "do not block stage replicas if the trial migration was for three servers": [
+      [["trial-cutover", "done"]],
+      "DONE",
+    ],
   };
   for (const [title, [journal, outcome]] of Object.entries(TRIALS))
-    it(`${title}, if an init container may provide the plugins`, async () => {
+    it(`${title}, and an init container may provide the plugins`, async () => {
       const initContainers = [{ name: "install", volumeMounts: [{ name: "data" }] }];
       const fixture = onData(PLUGINS, { initContainers }, afterCutover());
       fixture.kube.put(JOURNAL, journalOf(["unseal-0", "done"], ["passed-cutover", "done"], ...journal));
@@ -177,7 +180,7 @@ describe("files that only the first server has (I52)", () => {
     ["log", "mkdir -p /openbao/data/catalog; rm -f /openbao/data/log/a.log", "FAIL"],
   ];
   for (const [folder, script, outcome] of INIT_SCRIPTS)
-    it(`give the outcome ${outcome} after the cutover, if an audit device from the API writes to ${folder}/ and an init container runs "${script}"`, async () => {
+    it(`make the check files-on-volume ${outcome} after the cutover, if an audit device that was enabled through the API writes to ${folder}/ and an init container runs "${script}"`, async () => {
       const volumeMounts = [{ name: "data", mountPath: "/openbao/data" }];
       const initContainers = [
         { name: "prepare", command: ["sh", "-c", `login hunter2; ${script}`], volumeMounts },
@@ -192,7 +195,7 @@ describe("files that only the first server has (I52)", () => {
       assert.doesNotMatch(JSON.stringify(state.fileLayout), /hunter2/);
     });
 
-  it("get the init container for an audit log's folder as a remedy after the cutover", async () => {
+  it("get the advice, after the cutover, to add an init container that creates the audit log's folder", async () => {
     const fixture = onData("", {}, afterCutover());
     const options = { file_path: "/openbao/data/trail/a.log" };
     fixture.servers["openbao-0"]!.data = { "GET /v1/sys/audit": { "file/": { type: "file", options } } };
@@ -204,7 +207,7 @@ describe("files that only the first server has (I52)", () => {
     assert.doesNotMatch(remedy, /delete|Let Flux apply|certificates/);
   });
 
-  it("are found by a variable, such as the credentials of a seal", async () => {
+  it("are found if an environment variable names them, as it does for the credentials of a seal", async () => {
     const fixture = withServer(
       standaloneFixture(),
       variables({ GOOGLE_APPLICATION_CREDENTIALS: "/openbao/data/kms.json" }),
@@ -439,7 +442,7 @@ describe("a StatefulSet that somebody has scaled down", () => {
     ["after stage replicas", moved, "verify"],
     ["by a rollback that was then cancelled", [...moved, "rollback-begin", "rollback-stop"], "replicas"],
   ] as const)
-    it(`does not make the gate advise deleting the voters' volumes, if it was scaled down ${when} (hazards I32 and I33)`, async () => {
+    it(`makes the gate say that the followers' claims belong to members of this Raft cluster, if it was scaled down ${when} (hazards I32 and I33)`, async () => {
       const fixture = raftFixture();
       fixture.patch(STATEFUL_SET, { spec: { replicas: 0 } });
       for (const n of [0, 1, 2]) fixture.kube.drop(`${NS}/pods/openbao-${n}`);

@@ -71,7 +71,7 @@ describe("the check for copies of the key Secret in Git (H6)", () => {
     ],
   ];
   for (const [title, fields, found] of plants) {
-    it(`is the only check that warns about ${title}, and prints no key`, async () => {
+    it(`warns about ${title}, which only the key-copies checks report, and prints no key`, async () => {
       add("k.yaml", secret(fields));
       const seen = await look();
       assert.equal(seen.outcome, "WARN");
@@ -87,7 +87,7 @@ describe("the check for copies of the key Secret in Git (H6)", () => {
     assert.match((await look()).text, /compare\s+it\s+yourself/);
   });
 
-  describe("for a copy with other keys than the Secret in the cluster (H6, I49)", () => {
+  describe("has a companion, the check key-copies-generation for a copy with other keys than the cluster's Secret (H6, I49), which", () => {
     const generation = async (more: object = {}) => {
       const { outcome, found, text } = await look(checks, more, "key-copies-generation");
       return { outcome, found, text };

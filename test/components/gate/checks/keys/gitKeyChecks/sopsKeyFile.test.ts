@@ -155,7 +155,7 @@ describe("the gate, with a SOPS-encrypted key file in Git (H6, I49),", () => {
     });
   }
 
-  it("tests with git.push that the remote would accept the branch, without pushing anything", async () => {
+  it("tests that the remote would accept the branch if the config key git.push is set, without pushing anything", async () => {
     const settings = { checkout: folder, helmRelease: "release.yaml", keySecret: FILE, push: true };
     const sink = () => look("git-key-sink", { ...RESEED, git: settings });
     assert.match((await sink()).found, /origin would not accept branch openbao-raft/);
