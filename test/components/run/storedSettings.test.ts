@@ -60,14 +60,18 @@ describe("the settings that are stored in the cluster for other operators", () =
     assert.deepEqual([stored?.settings?.git?.values, stored?.coversCutover], ["v.yaml", true]);
   });
 
-  for (const [text, fault] of [
-    ["{", /not valid JSON/],
-    ["null", /their format/],
-    ['{"format":2}', /their format/],
-    ['{"format":1,"coversCutover":true,"settings":{"replicas":2}}', /^settings.replicas is not valid$/],
-    [" ".repeat(300_000), /longer than/],
+  for (const [what, text, fault] of [
+    ["is not valid JSON", "{", /not valid JSON/],
+    ["is the JSON value null", "null", /their format/],
+    ["has an unknown format version", '{"format":2}', /their format/],
+    [
+      "has an invalid number of replicas",
+      '{"format":1,"coversCutover":true,"settings":{"replicas":2}}',
+      /^settings.replicas is not valid$/,
+    ],
+    ["is too long", " ".repeat(300_000), /longer than/],
   ] as const)
-    it(`are reported as invalid, and are replaced, if their text is ${text.trim() === "" ? "too long" : text}`, async () => {
+    it(`are reported as invalid, and are replaced, if their text ${what}`, async () => {
       const kube = new FakeKube().put(PATH, { data: { "settings.json": text } });
       assert.match((await readSettings(kube, "openbao"))?.fault ?? "", fault);
       assert.equal((await store(kube, {}, true))?.coversCutover, false);

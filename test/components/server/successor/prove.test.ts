@@ -73,24 +73,54 @@ async function isKept(fixture: StepFixture, words: RegExp): Promise<void> {
 describe("the proof that a new pod can start, before a working server's pod is deleted (hazard F117),", () => {
   simulateTime();
 
-  for (const [spec, words] of [
-    [init({ envFrom: [{ secretRef: { name: "gone" } }] }), /init container prepare needs Secret gone/],
-    [init({ envFrom: [{ configMapRef: { name: "gone" } }] }), /prepare needs ConfigMap gone/],
+  for (const [fault, spec, words] of [
     [
+      "whose init container needs a missing Secret",
+      init({ envFrom: [{ secretRef: { name: "gone" } }] }),
+      /init container prepare needs Secret gone/,
+    ],
+    [
+      "whose init container needs a missing ConfigMap",
+      init({ envFrom: [{ configMapRef: { name: "gone" } }] }),
+      /prepare needs ConfigMap gone/,
+    ],
+    [
+      "with a variable from a key that its Secret lacks",
       init({ env: [{ valueFrom: { secretKeyRef: { name: "there", key: "b" } } }] }),
       /key b, which Secret there lacks/,
     ],
-    [init({ env: [{ valueFrom: { configMapKeyRef: { name: "map", key: "b" } } }] }), /needs ConfigMap map/],
-    [mounted({ secret: { secretName: "there", items: [{ key: "c" }] } }), /volume v needs the key c/],
-    [mounted({ projected: { sources: [{ configMap: { name: "gone" } }] } }), /volume v needs ConfigMap gone/],
-    [mounted({ csi: { nodePublishSecretRef: { name: "gone" } } }), /volume v needs Secret gone/],
     [
+      "with a variable from a missing ConfigMap",
+      init({ env: [{ valueFrom: { configMapKeyRef: { name: "map", key: "b" } } }] }),
+      /needs ConfigMap map/,
+    ],
+    [
+      "that mounts a key that its Secret lacks",
+      mounted({ secret: { secretName: "there", items: [{ key: "c" }] } }),
+      /volume v needs the key c/,
+    ],
+    [
+      "whose projected volume needs a missing ConfigMap",
+      mounted({ projected: { sources: [{ configMap: { name: "gone" } }] } }),
+      /volume v needs ConfigMap gone/,
+    ],
+    [
+      "whose CSI volume needs a missing Secret",
+      mounted({ csi: { nodePublishSecretRef: { name: "gone" } } }),
+      /volume v needs Secret gone/,
+    ],
+    [
+      "that needs a missing PersistentVolumeClaim",
       { volumes: [{ name: "v", persistentVolumeClaim: { claimName: "gone" } }] },
       /PersistentVolumeClaim gone/,
     ],
-    [{ nodeSelector: { disk: "ssd" } }, /does not match the pod's nodeSelector/],
+    [
+      "whose nodeSelector does not match the volume's node",
+      { nodeSelector: { disk: "ssd" } },
+      /does not match the pod's nodeSelector/,
+    ],
   ] as const)
-    it(`refuses a pod template with this fault: ${words.source}`, () => isKept(server(spec), words));
+    it(`refuses a pod template ${fault}`, () => isKept(server(spec), words));
 
   for (const [title, spec] of Object.entries({
     "a missing Secret that is optional": init({ envFrom: [{ secretRef: { name: "gone", optional: true } }] }),
@@ -104,13 +134,28 @@ describe("the proof that a new pod can start, before a working server's pod is d
   }))
     it(`accepts ${title}`, () => isReplaced(server(spec)));
 
-  for (const [path, patch, words] of [
-    [NODE, CORDON, /node-1 is cordoned[^]*uncordon node-1/],
-    [NODE, { spec: { taints: [{ key: "repair", effect: "NoSchedule" }] } }, /taint repair:NoSchedule/],
-    [NODE, { metadata: { labels: { "kubernetes.io/hostname": "renamed" } } }, /PersistentVolume requires/],
-    [CLAIM, { metadata: { deletionTimestamp: "2026-01-01T00:00:00Z" } }, /is being deleted/],
+  for (const [change, path, patch, words] of [
+    ["the node is cordoned", NODE, CORDON, /node-1 is cordoned[^]*uncordon node-1/],
+    [
+      "the node gets a NoSchedule taint",
+      NODE,
+      { spec: { taints: [{ key: "repair", effect: "NoSchedule" }] } },
+      /taint repair:NoSchedule/,
+    ],
+    [
+      "the node loses the label that the volume requires",
+      NODE,
+      { metadata: { labels: { "kubernetes.io/hostname": "renamed" } } },
+      /PersistentVolume requires/,
+    ],
+    [
+      "the claim is marked for deletion",
+      CLAIM,
+      { metadata: { deletionTimestamp: "2026-01-01T00:00:00Z" } },
+      /is being deleted/,
+    ],
   ] as const)
-    it(`refuses if the node or the claim has changed after an earlier proof passed: ${words.source}`, async () => {
+    it(`refuses if ${change} after an earlier proof has passed`, async () => {
       const fixture = server();
       await proveSuccessors(fixture.context, ["openbao-0"]);
       fixture.kube.patch(path, patch);
@@ -177,16 +222,25 @@ describe("the proof that a new pod can start, before a working server's pod is d
     );
   });
 
-  for (const [status, words] of [
-    [waiting("ErrImagePull", "not found"), /image bao:1 \(ErrImagePull: not found/],
-    [waiting("ImagePullBackOff"), /ImagePullBackOff/],
+  for (const [problem, status, words] of [
     [
+      "the test pod's image is not found",
+      waiting("ErrImagePull", "not found"),
+      /image bao:1 \(ErrImagePull: not found/,
+    ],
+    ["the test pod is in ImagePullBackOff", waiting("ImagePullBackOff"), /ImagePullBackOff/],
+    [
+      "anti-affinity rules keep the test pod from being scheduled",
       () => unschedulable("1 didn't match pod anti-affinity rules. preemption: none"),
       /anti-affinity rules \(tried on node-1\) \[F117/,
     ],
-    [() => ({ phase: "Failed", reason: "SysctlForbidden", message: "no" }), /SysctlForbidden/],
+    [
+      "the test pod fails because of a forbidden sysctl",
+      () => ({ phase: "Failed", reason: "SysctlForbidden", message: "no" }),
+      /SysctlForbidden/,
+    ],
   ] as const)
-    it(`refuses if Kubernetes reports for the test pod: ${words.source}`, async () => {
+    it(`refuses if ${problem}`, async () => {
       const fixture = server();
       answerStartTests(fixture.kube, status);
       await isKept(fixture, words);

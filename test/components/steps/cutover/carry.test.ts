@@ -64,19 +64,40 @@ describe("the result of the Job of step carry (F16)", () => {
 });
 
 describe("when the script of a Job refuses to work,", () => {
-  for (const [step, exitCode, says] of [
-    [fileCopy, 20, /a Raft store that this program did not create.*\[F19\]$/],
+  for (const [step, exitCode, meaning, says] of [
+    [
+      fileCopy,
+      20,
+      "a Raft store that this program did not create",
+      /a Raft store that this program did not create.*\[F19\]$/,
+    ],
     [
       fileCopy,
       21,
+      "a migration lock",
       /migration lock.*the server cannot start again.*\[I14\]\n.*\n {2}bao operator migrate -reset$/,
     ],
-    [carry, 20, /a Raft store that this program did not create.*\[F19\]$/],
-    [carry, 21, /empty files, malformed files.*\.temp files.*\[F20\]\nFirst roll back/],
-    [carry, 37, /damaged, most likely by a power failure.*\[F18\]\n.*Do not remove any file/],
-    [carry, 23, /migration lock.*\[I14\]\n.*\n {2}bao operator migrate -reset$/],
+    [
+      carry,
+      20,
+      "a Raft store that this program did not create",
+      /a Raft store that this program did not create.*\[F19\]$/,
+    ],
+    [
+      carry,
+      21,
+      "empty, malformed or temporary files",
+      /empty files, malformed files.*\.temp files.*\[F20\]\nFirst roll back/,
+    ],
+    [
+      carry,
+      37,
+      "damage from a power failure",
+      /damaged, most likely by a power failure.*\[F18\]\n.*Do not remove any file/,
+    ],
+    [carry, 23, "a migration lock", /migration lock.*\[I14\]\n.*\n {2}bao operator migrate -reset$/],
   ] as const)
-    it(`step ${step.id} explains what the script's exit code ${exitCode} means (hazards F17, F19, F20)`, () =>
+    it(`step ${step.id} explains that the script's exit code ${exitCode} means ${meaning} (hazards F17, F19, F20)`, () =>
       notDone(step, jobsEnd(step === carry ? stopped() : running(), exitCode, { problem: "x" }), says));
 });
 

@@ -168,18 +168,31 @@ describe("step git-keys, which keeps a SOPS-encrypted copy of the key Secret in 
     assert.equal(readFileSync(join(made.plan.checkout, FILE), "utf8"), "kind: Secret # mine\n");
   });
 
-  const faults: [SopsFault, RegExp][] = [
+  const faults: [string, SopsFault, RegExp][] = [
     [
+      "leaves the keys unencrypted",
       "leaves-open",
       /key "unseal-key" not encrypted, key "root-token" not encrypted, a key appears in plaintext/,
     ],
-    ["stranger", /a recipient that \.sops\.yaml does not name \(age1stranger/],
-    ["no-mac", /no authentication code/],
-    ["encrypts-all", /encrypted_regex: \^\(data\|stringData\)\$/],
-    ["quotes-input", /the error message of sops is not shown, because it quotes the input/],
+    [
+      "encrypts for a recipient that .sops.yaml does not name",
+      "stranger",
+      /a recipient that \.sops\.yaml does not name \(age1stranger/,
+    ],
+    ["writes no authentication code", "no-mac", /no authentication code/],
+    [
+      "also encrypts fields other than the Secret's data",
+      "encrypts-all",
+      /encrypted_regex: \^\(data\|stringData\)\$/,
+    ],
+    [
+      "fails with a message that quotes a key",
+      "quotes-input",
+      /the error message of sops is not shown, because it quotes the input/,
+    ],
   ];
-  for (const [fault, words] of faults) {
-    it(`refuses and commits nothing if sops produces bad output (${fault})`, async () => {
+  for (const [what, fault, words] of faults) {
+    it(`refuses and commits nothing if sops ${what}`, async () => {
       sops.misbehave(fault);
       await refuses(words);
     });

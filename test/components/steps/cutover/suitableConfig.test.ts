@@ -18,11 +18,11 @@ const TRANSIT = [
 const LARGE = ["file-copy", { largest: 2_000_000 }] as const;
 
 describe("a server config for Raft that was applied before the store was examined", () => {
-  for (const [[step, facts], hazard, lacks] of [
-    [TRANSIT, "F118", /lacks disable_cache[^]*were taken back/],
-    [LARGE, "I13", /needs a max_entry_size[^]*were taken back/],
+  for (const [setting, [step, facts], hazard, lacks] of [
+    ["disable_cache", TRANSIT, "F118", /lacks disable_cache[^]*were taken back/],
+    ["max_entry_size", LARGE, "I13", /needs a max_entry_size[^]*were taken back/],
   ] as const)
-    it(`is reverted, and the server is not stopped, if the chart does not render a setting that the store needs (${hazard})`, async () => {
+    it(`is reverted, and the server is not stopped, if the chart does not render a setting that the store needs (${hazard}), namely ${setting}`, async () => {
       const fixture = await fixtures["paused"]!(new StepFixture("stop"));
       const recorded = await fixture.context.journal.done(step);
       await fixture

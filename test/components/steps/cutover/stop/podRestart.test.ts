@@ -128,11 +128,15 @@ describe("a cutover that copies the data in an init container during one restart
       assert.match(fixture.said.join("\n"), /3 of 7 storage entries copied/);
     });
 
-  for (const [status, message] of [
-    [ended(32, { problem: "manifests-differ" }), /differs from the file storage/],
-    [ended(137, undefined, 1), /more memory/],
+  for (const [failure, status, message] of [
+    [
+      "differs from the file storage",
+      ended(32, { problem: "manifests-differ" }),
+      /differs from the file storage/,
+    ],
+    ["was killed again and needs more memory", ended(137, undefined, 1), /more memory/],
   ] as const)
-    it(`reports a failed copy, keeps its pod, and uses a Job in the next run (${message.source})`, async () => {
+    it(`reports a copy that ${failure}, keeps its pod, and uses a Job in the next run`, async () => {
       const { kube, run, takeOver, acts, recorded } = await cutover(status);
       await assert.rejects(run(), (error) => {
         assert.match(printed(error), message);
@@ -192,23 +196,46 @@ describe("a cutover that copies the data in an init container during one restart
     assert.deepEqual([acts.slice(2), await outdatedPods(contextOf("resume"))], [["remove"], []]);
   });
 
-  const obstacles: Record<string, (fixture: StepFixture) => unknown> = {
-    "is not OnDelete": ({ kube }) =>
-      kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } }),
-    "limits its ephemeral storage": ({ kube }) => {
-      const initContainers = [{ name: "plugins", resources: { limits: { "ephemeral-storage": "20Mi" } } }];
-      kube.patch(STATEFUL_SET, { spec: { template: { spec: { initContainers } } } });
-    },
-    "init container to StatefulSet openbao": ({ kube }) => kube.fail("mergePatch", STATEFUL_SET, 403),
-    "init container to Pod openbao-0": ({ kube }) =>
-      kube.answer("create", PODS, (_path, _query, pod) => {
-        if (hasCopyContainer(pod)) throw new KubeError("denied", 403, "Forbidden");
-      }),
-    "HTTP 403": ({ kube }) => kube.fail("create", SECRETS, 403),
-    "removes init containers": ({ kube }) => kube.answer("mergePatch", STATEFUL_SET, () => ({})),
-  };
-  for (const [reason, plant] of Object.entries(obstacles))
-    it(`falls back to a Job, and warns that this machine must stay connected, if the container cannot be added (${reason})`, async () => {
+  const obstacles: [title: string, reason: string, plant: (fixture: StepFixture) => unknown][] = [
+    [
+      "the update strategy is not OnDelete",
+      "is not OnDelete",
+      ({ kube }) => kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } }),
+    ],
+    [
+      "the pod limits its ephemeral storage",
+      "limits its ephemeral storage",
+      ({ kube }) => {
+        const initContainers = [{ name: "plugins", resources: { limits: { "ephemeral-storage": "20Mi" } } }];
+        kube.patch(STATEFUL_SET, { spec: { template: { spec: { initContainers } } } });
+      },
+    ],
+    [
+      "adding the container to the StatefulSet is forbidden",
+      "init container to StatefulSet openbao",
+      ({ kube }) => kube.fail("mergePatch", STATEFUL_SET, 403),
+    ],
+    [
+      "a pod with the container is forbidden",
+      "init container to Pod openbao-0",
+      ({ kube }) =>
+        kube.answer("create", PODS, (_path, _query, pod) => {
+          if (hasCopyContainer(pod)) throw new KubeError("denied", 403, "Forbidden");
+        }),
+    ],
+    [
+      "creating the Secret with the scripts is forbidden",
+      "HTTP 403",
+      ({ kube }) => kube.fail("create", SECRETS, 403),
+    ],
+    [
+      "the cluster drops the container from the StatefulSet",
+      "removes init containers",
+      ({ kube }) => kube.answer("mergePatch", STATEFUL_SET, () => ({})),
+    ],
+  ];
+  for (const [title, reason, plant] of obstacles)
+    it(`falls back to a Job, and warns that this machine must stay connected, if ${title}`, async () => {
       const { fixture, kube, run, acts } = await cutover();
       plant(fixture);
       await run();
