@@ -14,8 +14,11 @@ describe("the check of the machine before the tests that need a cluster", () => 
     assert.match(text, /\n {4}npm test$/);
   });
 
-  for (const machine of [{ platform: "darwin", isRoot: false }, { debian: "this system is not Debian" }])
-    it(`advises a virtual machine with Debian, and neither sudo nor another cluster, for ${JSON.stringify(machine)}`, () => {
+  for (const [system, machine] of [
+    ["macOS", { platform: "darwin", isRoot: false }],
+    ["a Linux other than Debian", { debian: "this system is not Debian" }],
+  ] as const)
+    it(`advises a virtual machine with Debian, and neither sudo nor another cluster, on ${system}`, () => {
       assert.match(refusal(machine)!, /virtual machine with Debian/);
       assert.doesNotMatch(refusal(machine)!, /sudo|kind|--context/);
     });

@@ -17,16 +17,20 @@ import { OWNED_VALUES } from "../../../components/chart/modes";
 const FILES = { helmRelease: "hr.yaml", release: "openbao", namespace: "openbao" };
 
 describe("the emulation of Flux's variable substitution (fluxSubstitute)", () => {
-  const cases: [source: string, text: string][] = [
-    ["${a} ${a:=x} ${a:-x} ${a=x}", "1 1 1 1"],
-    ["${none} ${none:=x} ${none:-y} ${none=z} ${none:=}", " x y z "],
-    ["${empty:=x}", "x"],
-    ["$${a} $a $$ $", "${a} $a $ $"],
-    ["${none:=${a}-${none:=b c}}", "1-b c"],
-    ["${lines}", "xy"],
+  const cases: [behaviour: string, source: string, text: string][] = [
+    ["prefers a variable's value to its default", "${a} ${a:=x} ${a:-x} ${a=x}", "1 1 1 1"],
+    [
+      "uses the default, or nothing, for an undefined variable",
+      "${none} ${none:=x} ${none:-y} ${none=z} ${none:=}",
+      " x y z ",
+    ],
+    ["uses the default for an empty variable", "${empty:=x}", "x"],
+    ["substitutes neither an escaped placeholder nor a name without braces", "$${a} $a $$ $", "${a} $a $ $"],
+    ["substitutes placeholders inside a default", "${none:=${a}-${none:=b c}}", "1-b c"],
+    ["removes the line breaks from a variable's value", "${lines}", "xy"],
   ];
-  for (const [source, text] of cases) {
-    it(`turns ${JSON.stringify(source)} into ${JSON.stringify(text)}`, () => {
+  for (const [behaviour, source, text] of cases) {
+    it(`${behaviour}, so it turns ${JSON.stringify(source)} into ${JSON.stringify(text)}`, () => {
       assert.equal(fluxSubstitute(source, { a: "1", empty: "", lines: "x\ny" }).text, text);
     });
   }

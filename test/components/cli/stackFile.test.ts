@@ -37,13 +37,21 @@ describe("the server's namespace in a stack's file", () => {
   }))
     it(`is read from a file with ${form}`, () => assert.equal(read(text), "vault"));
 
-  for (const [text, message] of [
-    ["", /names no server/],
-    ["encryptionsalt: x\nconfig:\n", /names no server/],
-    ["config:\n  other-project:namespace: vault\n", /names no server/],
-    [`${START}openbao-migration:namespace: vault\n`, /outside of "config:"/],
-    [`${START}  openbao-migration:namspace: vault\n`, /unknown key openbao-migration:namspace/],
+  for (const [when, text, message] of [
+    ["is empty", "", /names no server/],
+    ["has an empty config section", "encryptionsalt: x\nconfig:\n", /names no server/],
+    ["has only another project's keys", "config:\n  other-project:namespace: vault\n", /names no server/],
+    [
+      "has the namespace key outside the config section",
+      `${START}openbao-migration:namespace: vault\n`,
+      /outside of "config:"/,
+    ],
+    [
+      "has a misspelled namespace key",
+      `${START}  openbao-migration:namspace: vault\n`,
+      /unknown key openbao-migration:namspace/,
+    ],
   ] as const)
-    it(`causes an error, instead of falling back to the default, in the file ${JSON.stringify(text)}`, () =>
+    it(`causes an error, instead of falling back to the default, if the file ${when}`, () =>
       assert.throws(() => read(text), message));
 });

@@ -14,22 +14,59 @@ import {
 const PLACE = { stack: "prod", context: "eu", namespace: "vault", installed: true };
 
 describe("a command that is printed for the user", () => {
-  for (const [command, line] of [
-    [kubectl(["get", "jobs"]), "kubectl --context eu -n vault get jobs"],
-    [kubectl(["get", "nodes"], "cluster"), "kubectl --context eu get nodes"],
-    [kubectl(["get", "pods"], "all-namespaces"), "kubectl --context eu get pods -A"],
-    [helm(["history", "bao"], { namespace: "apps" }), "helm --kube-context eu -n apps history bao"],
-    [own("stage", "cutover"), "npx openbao-raft-migration stage prod cutover"],
-    [own("rehearse"), "npx openbao-raft-migration rehearse --like prod"],
-    [rollback("one-node"), "npx openbao-raft-migration rollback prod --one-node"],
-    [setConfig({ replicas: "1" }), "pulumi config set --stack prod --plaintext openbao-migration:replicas 1"],
+  for (const [behaviour, command, line] of [
     [
+      "has the context and the server's namespace if it runs kubectl",
+      kubectl(["get", "jobs"]),
+      "kubectl --context eu -n vault get jobs",
+    ],
+    [
+      "has no namespace if it runs kubectl for a cluster-wide resource",
+      kubectl(["get", "nodes"], "cluster"),
+      "kubectl --context eu get nodes",
+    ],
+    [
+      "has -A if it runs kubectl for all namespaces",
+      kubectl(["get", "pods"], "all-namespaces"),
+      "kubectl --context eu get pods -A",
+    ],
+    [
+      "has the context and the given namespace if it runs Helm",
+      helm(["history", "bao"], { namespace: "apps" }),
+      "helm --kube-context eu -n apps history bao",
+    ],
+    [
+      "has npx and the stack's name if it runs a stage",
+      own("stage", "cutover"),
+      "npx openbao-raft-migration stage prod cutover",
+    ],
+    [
+      "has the stack's name after --like if it runs a rehearsal",
+      own("rehearse"),
+      "npx openbao-raft-migration rehearse --like prod",
+    ],
+    [
+      "has the mode as a flag if it runs a rollback",
+      rollback("one-node"),
+      "npx openbao-raft-migration rollback prod --one-node",
+    ],
+    [
+      "has the stack's name and the project's prefix if it sets a config key",
+      setConfig({ replicas: "1" }),
+      "pulumi config set --stack prod --plaintext openbao-migration:replicas 1",
+    ],
+    [
+      "has --path if it sets a nested config key",
       setConfig({ "tls.serverName": "bao" }),
       "pulumi config set --stack prod --plaintext --path openbao-migration:tls.serverName bao",
     ],
-    [removeConfig("waivers[1]"), "pulumi config rm --stack prod --path 'openbao-migration:waivers[1]'"],
+    [
+      "has --path and a quoted key if it removes an item of a config list",
+      removeConfig("waivers[1]"),
+      "pulumi config rm --stack prod --path 'openbao-migration:waivers[1]'",
+    ],
   ] as const)
-    it(`is printed as ${line}`, () => assert.equal(commandLine(command, PLACE), line));
+    it(`${behaviour}: ${line}`, () => assert.equal(commandLine(command, PLACE), line));
 
   it("uses npm run, and links to docs/, if the program runs from a checkout", () => {
     assert.equal(commandLine(own("status"), { ...PLACE, installed: false }), "npm run status -- prod");

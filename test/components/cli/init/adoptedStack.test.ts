@@ -149,8 +149,12 @@ describe("init with a migration that another operator has begun", () => {
     assert.match((await adopt(fixture)).next, /NOT available[^]*may still be active[^]*stage -- prod \w+$/);
   });
 
-  for (const state of ["missing", "running", "sealed"] as const)
-    it(`prints only the command unseal if the cutover continues in the cluster without the program (server ${state})`, async () => {
+  for (const [when, state] of [
+    ["the server's pod is missing", "missing"],
+    ["the copy is running", "running"],
+    ["the server is sealed", "sealed"],
+  ] as const)
+    it(`prints only the command unseal if the cutover continues in the cluster without the program, and ${when}`, async () => {
       const { next } = await adopt(unwatchedCutover(state));
       assert.deepEqual(next.match(/^ {2}.*/gm), ["  npm run unseal -- prod"]);
     });
@@ -209,8 +213,13 @@ describe("init with a migration that another operator has begun", () => {
     await assert.rejects(find(fixture), /Forbidden/);
   });
 
-  for (const lineBreak of ["\n", "\r", "\u0085", "\u2028"])
-    it(`does not let a stored string with the line break ${encodeURI(lineBreak)} inject a key into the stack file`, async () => {
+  for (const [name, lineBreak] of [
+    ["LF", "\n"],
+    ["CR", "\r"],
+    ["U+0085", "\u0085"],
+    ["U+2028", "\u2028"],
+  ] as const)
+    it(`does not let a stored string with the line break ${name} inject a key into the stack file`, async () => {
       const line = `a${lineBreak}  openbao-migration:rollback: true`;
       const git = { checkout: ".", helmRelease: line.replace(/[\n\r]/, "") };
       const { inventory, rollback, text } = await adopt(

@@ -92,15 +92,35 @@ describe("the config key git that init derives for Argo CD", () => {
       assert.equal(gitIn(checkout)("status", "--porcelain"), "");
     });
 
-  for (const [found, files, why] of [
-    [withFiles(["$git/bao/a.yaml"], {}, "https://git.example/other"), {}, /"other", which is not a remote/],
-    [withFiles(["$git/gone.yaml"]), {}, /has no file gone\.yaml/],
-    [withFiles(["https://git.example/values.yaml"]), {}, /from a URL/],
-    [ONE_FILE, { "bao/a.yaml": `${SERVER}sops: {}\n` }, /encrypted by SOPS/],
-    [INLINE, { "app.yaml": `{{- if .Values.bao }}\n${MANIFEST}{{- end }}\n` }, /A template/],
-    [INLINE, { "eu.yaml": MANIFEST, "us.yaml": MANIFEST }, /both eu\.yaml and us\.yaml/],
+  for (const [when, found, files, why] of [
+    [
+      "the values file is in a repository that is not a remote of the clone",
+      withFiles(["$git/bao/a.yaml"], {}, "https://git.example/other"),
+      {},
+      /"other", which is not a remote/,
+    ],
+    ["the clone lacks the values file", withFiles(["$git/gone.yaml"]), {}, /has no file gone\.yaml/],
+    ["the values file comes from a URL", withFiles(["https://git.example/values.yaml"]), {}, /from a URL/],
+    [
+      "SOPS has encrypted the values file",
+      ONE_FILE,
+      { "bao/a.yaml": `${SERVER}sops: {}\n` },
+      /encrypted by SOPS/,
+    ],
+    [
+      "the Application's manifest is a template",
+      INLINE,
+      { "app.yaml": `{{- if .Values.bao }}\n${MANIFEST}{{- end }}\n` },
+      /A template/,
+    ],
+    [
+      "two files have the Application's manifest",
+      INLINE,
+      { "eu.yaml": MANIFEST, "us.yaml": MANIFEST },
+      /both eu\.yaml and us\.yaml/,
+    ],
   ] as const)
-    it(`cannot be derived for some repositories, and the error gives the reason (${why.source})`, () =>
+    it(`cannot be derived if ${when}, and the error says so`, () =>
       assert.rejects(deriveGitConfig(argoCdSource(found), cloneWith(files), "."), why));
 
   it("is derived for a clone that contains this project only if Git ignores the project's folder", async () => {

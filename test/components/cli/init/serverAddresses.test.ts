@@ -69,42 +69,42 @@ async function leadsHere(address: string, clients: string[] = [], kube = cluster
 }
 
 describe("the addresses that init recognises as leading to the server", () => {
-  for (const address of [
-    "bao.vault:8200",
-    "BAO.vault.svc:8200/",
-    "bao.vault.svc.cluster.local.:8200",
-    "bao.vault.svc.eu.test:8200",
-    "bao-0.bao-internal.vault:8200",
-    "alias.shop:8200",
-    "10.0.0.0:8200",
-    "[fd00::10]:8200",
-    "192.0.2.1:8200",
-    "192.0.2.9:30000",
-    "a.test",
-    "b.test/prod",
-    "api.test",
-    "route.test",
-    "http.test",
-    "tls.test:8443",
-  ])
-    it(`include ${address}`, async () => assert.equal(await leadsHere(address), true));
+  for (const [what, address] of [
+    ["its Service's name with the namespace", "bao.vault:8200"],
+    ["its Service's name in upper case, with .svc and a slash", "BAO.vault.svc:8200/"],
+    ["its Service's full name with a final dot", "bao.vault.svc.cluster.local.:8200"],
+    ["its Service's name in the cluster domain that CoreDNS has", "bao.vault.svc.eu.test:8200"],
+    ["its pod's name below the headless Service", "bao-0.bao-internal.vault:8200"],
+    ["an ExternalName Service that points to its Service", "alias.shop:8200"],
+    ["its Service's IPv4 cluster IP", "10.0.0.0:8200"],
+    ["its Service's IPv6 cluster IP", "[fd00::10]:8200"],
+    ["its port on a shared load balancer", "192.0.2.1:8200"],
+    ["a node's address with its node port", "192.0.2.9:30000"],
+    ["an Ingress host whose root path leads to it", "a.test"],
+    ["an Ingress path that leads to it and is a regular expression", "b.test/prod"],
+    ["an Ingress host that routes only /v1/* to it", "api.test"],
+    ["the host of an OpenShift Route to it", "route.test"],
+    ["the host of an HTTPRoute to it from another namespace", "http.test"],
+    ["the host of a TLSRoute to it", "tls.test:8443"],
+  ] as const)
+    it(`include ${what} (${address})`, async () => assert.equal(await leadsHere(address), true));
 
-  for (const address of [
-    "bao.lab:8200",
-    "bao-ui.vault:8200",
-    "both.vault:8200",
-    "bao.vault.test",
-    "bao.vault.svc.us.test",
-    "bao.vault@other.test",
-    "192.0.2.1:8201",
-    "192.0.2.9:30001",
-    "a.test/lab",
-    "b.test",
-    "lab.test",
-    "split.test",
-    "no url",
-  ])
-    it(`do not include ${address}`, async () => assert.equal(await leadsHere(address), false));
+  for (const [what, address] of [
+    ["a Service with the same name in another namespace", "bao.lab:8200"],
+    ["another server's Service in the same namespace", "bao-ui.vault:8200"],
+    ["a Service that also selects another server", "both.vault:8200"],
+    ["an external name that only begins like its Service's name", "bao.vault.test"],
+    ["its Service's name in another cluster domain", "bao.vault.svc.us.test"],
+    ["a URL that has its Service's name only as the user name", "bao.vault@other.test"],
+    ["another server's port on a shared load balancer", "192.0.2.1:8201"],
+    ["another server's node port", "192.0.2.9:30001"],
+    ["an Ingress path that leads to another server", "a.test/lab"],
+    ["an Ingress host whose root path leads to another server", "b.test"],
+    ["the host of an Ingress to a Service with the same name in another namespace", "lab.test"],
+    ["the host of an HTTPRoute that also leads to another server", "split.test"],
+    ["text that is not a URL", "no url"],
+  ] as const)
+    it(`do not include ${what} (${address})`, async () => assert.equal(await leadsHere(address), false));
 
   it("include a Service name without a namespace only if the client cannot mean another Service", async () => {
     assert.equal(await leadsHere("bao", ["vault"]), true);

@@ -9,6 +9,14 @@ import { EXIT } from "../../../../components/steps/runStep";
 
 const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
 const IN_TURN = ["delete 1", "key 1", "delete 2", "key 2", "step-down 0", "delete 0", "key 0"];
+const EVENT_NAMES: Record<string, string> = {
+  "delete 1": "the deletion of the first standby's pod",
+  "key 1": "the unsealing of the first standby",
+  "delete 2": "the deletion of the second standby's pod",
+  "key 2": "the unsealing of the second standby",
+  "step-down 0": "the leader's step-down",
+  "delete 0": "the deletion of the former leader's pod",
+};
 
 function run(cluster: OperatedCluster, io: Partial<RestartIo> = {}): Promise<number> {
   return restart(cluster.command(), {
@@ -104,7 +112,7 @@ describe("the command restart", () => {
   });
 
   for (const last of ["delete 1", "key 2", "step-down 0"])
-    it(`restores the Service's selector, and changes no further server, if a signal arrives after "${last}"`, async () => {
+    it(`restores the Service's selector, and changes no further server, if a signal arrives after ${EVENT_NAMES[last]}`, async () => {
       const cluster = new OperatedCluster().apply("2.4.0");
       const isNarrowed = narrow(cluster);
       const interruption = new AbortController();
@@ -145,7 +153,7 @@ describe("the command restart", () => {
   });
 
   for (const last of IN_TURN.slice(0, -1))
-    it(`continues without a second snapshot after a run that was interrupted after "${last}"`, async () => {
+    it(`continues without a second snapshot after a run that was interrupted after ${EVENT_NAMES[last]}`, async () => {
       const cluster = upgraded();
       const assertHeld = () =>
         cluster.events.includes(last) ? Promise.reject(new LeaseHeld("ended")) : Promise.resolve();
