@@ -177,13 +177,13 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
     assert.match(screen, /create role .*--resource=namespaces.*config view.*operator unseal/);
   });
 
-  for (const [namespaceUid, lastUid, outcome, pods] of [
-    ["elsewhere", undefined, "FAIL", []],
-    [undefined, "elsewhere", "FAIL", []],
-    [undefined, "here", "PASS", ["openbao-0"]],
-    [undefined, undefined, "PASS", ["openbao-0"]],
+  for (const [condition, namespaceUid, lastUid, outcome, pods] of [
+    ["the config names another namespace uid", "elsewhere", undefined, "FAIL", []],
+    ["the stack's state names another namespace uid", undefined, "elsewhere", "FAIL", []],
+    ["the stack's state names this namespace's uid", undefined, "here", "PASS", ["openbao-0"]],
+    ["neither the config nor the state names a namespace uid", undefined, undefined, "PASS", ["openbao-0"]],
   ] as const)
-    it(`the gate sends the token to the pods [${pods.join()}] of namespace uid "here" (uid in the config: ${namespaceUid}, in the state: ${lastUid})`, async () => {
+    it(`the gate ${outcome === "PASS" ? "accepts the cluster and sends the token only to openbao-0" : "refuses the cluster and sends no token"} if ${condition}`, async () => {
       const target = { context: "x", namespace: "openbao", namespaceUid: lastUid };
       await pulumi.runtime.setMocks(
         {

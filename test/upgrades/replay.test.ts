@@ -32,6 +32,11 @@ const WORK: Readonly<Record<string, Partial<Record<Point, string>>>> = {
   c603e2e2: { land: "hand-back" },
 };
 const INTERRUPTED: Partial<Record<Point, string>> = { stopped: "carry", copied: "flip" };
+/** How the titles name the points that lie within a stage. */
+const WITHIN_STAGE: Partial<Record<Point, string>> = {
+  stopped: "a run was killed between the server's stop and the copy to Raft",
+  copied: "a run was killed between the copy to Raft and the switch of the Helm values",
+};
 
 /** Gives the resources the URNs of a real stack. Pulumi's mocks put only the type of the nearest parent into them. */
 function withRealUrns(resources: readonly Recorded[]): Recorded[] {
@@ -100,7 +105,7 @@ async function stepsWithWork(
 for (const commit of recordedCommits())
   describe(`today's program, with a migration that release ${commit} began,`, () => {
     for (const record of readRecord(commit))
-      it(`continues from the point "${record.point}", and neither repeats a step nor replaces a pod`, async () => {
+      it(`continues after ${WITHIN_STAGE[record.point] ?? `stage ${record.point}`}, and plans neither to repeat a finished step nor to replace a pod`, async () => {
         const { point } = record;
         const cluster = new RecordedCluster(record);
         const next = MIGRATION_STAGES[MIGRATION_STAGES.indexOf(POINTS[point].stage) + 1] ?? "land";
