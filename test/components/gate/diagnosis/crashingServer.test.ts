@@ -5,21 +5,31 @@ import { crashing, outdated } from "../../../support/fixtures/sickServers";
 import { NEW_ON_FILES, OLD, rollBackTo, shown, updated } from "../../../support/fixtures/updatedServers";
 
 const CAUSES = [
-  [/more memory than its limit/, "", "OOMKilled"],
-  [/cannot access its auto-unseal key/, 'Error configuring seal "transit": connection refused\n', "Error"],
-  [/its image does not support the seal.*only as plugins/, OPENBAO_2_7.removedSealLog, "Error"],
+  ["too little memory", /more memory than its limit/, "", "OOMKilled"],
+  [
+    "an unreachable auto-unseal key",
+    /cannot access its auto-unseal key/,
+    'Error configuring seal "transit": connection refused\n',
+    "Error",
+  ],
+  [
+    "a seal that the image does not support",
+    /its image does not support the seal.*only as plugins/,
+    OPENBAO_2_7.removedSealLog,
+    "Error",
+  ],
 ] as const;
 
 describe("the diagnosis of a crashing server", () => {
-  for (const [cause, log, reason] of CAUSES) {
-    it(`names the cause of the crash although a harmless change is pending: ${cause.source}`, async () => {
+  for (const [label, cause, log, reason] of CAUSES) {
+    it(`names ${label} as the cause although a harmless change is pending`, async () => {
       const fixture = outdated(crashing(updated(helmFixture(), OLD, ["2.6.2", "file"]), log, reason));
       const { text } = await shown(fixture);
       assert.match(text, cause);
       assert.match(text, /If they fix this, replace the pod/);
     });
 
-    it(`names the cause, and advises a Helm rollback instead of a new pod, while OpenBao 2.7 is pending: ${cause.source}`, async () => {
+    it(`names ${label} as the cause, and advises a Helm rollback instead of a new pod, while an update to OpenBao 2.7 is pending`, async () => {
       const fixture = outdated(crashing(updated(helmFixture(), OLD, NEW_ON_FILES), log, reason));
       const { text, commands } = await shown(fixture);
       assert.match(text, cause);

@@ -12,12 +12,20 @@ function unsealed(hasLeader: boolean): GateFixture {
 
 describe("the diagnosis of servers that cannot reach each other", () => {
   for (const hasLeader of [true, false])
-    for (const [log, says] of [
-      [LOGS.withoutDns, /openbao-0 cannot resolve the name of openbao-1.*port 53/],
-      [LOGS.withoutPeers, /openbao-0 cannot connect to openbao-1.*ports 8200 and 8201/],
-      [LOGS.withTakenPort, /another listener has taken the cluster port 8201 of openbao-0/],
+    for (const [cause, log, says] of [
+      ["a failed DNS lookup", LOGS.withoutDns, /openbao-0 cannot resolve the name of openbao-1.*port 53/],
+      [
+        "a failed connection to a peer",
+        LOGS.withoutPeers,
+        /openbao-0 cannot connect to openbao-1.*ports 8200 and 8201/,
+      ],
+      [
+        "a cluster port that another listener has taken",
+        LOGS.withTakenPort,
+        /another listener has taken the cluster port 8201 of openbao-0/,
+      ],
     ] as const)
-      it(`names the cause from the log of a cluster ${hasLeader ? "with" : "without"} a leader: ${says.source}`, async () => {
+      it(`names ${cause} as the cause, from the log of a cluster ${hasLeader ? "with" : "without"} a leader`, async () => {
         const { state, served, text } = await screenOf(withLog(unsealed(hasLeader), 0, log));
         assert.deepEqual([state, served], ["cut-off", hasLeader]);
         assert.match(text, says);

@@ -25,9 +25,18 @@ const SAYS = {
   serving: /OpenBao is available\..* no run has recorded that/,
 };
 
+const LABELS = {
+  terminating: "the old pod is terminating",
+  missing: "there is no pod",
+  running: "the new pod is copying the data",
+  failed: "the copy in the new pod has failed",
+  sealed: "the new pod is sealed",
+  serving: "the new pod serves clients",
+};
+
 describe("a cutover whose run died during the server's restart", () => {
   for (const state of UNWATCHED) {
-    it(`is shown by the status as interrupted, with how to continue or roll back (pod: ${state})`, async () => {
+    it(`is shown by the status as interrupted, with how to continue or roll back, if ${LABELS[state]}`, async () => {
       const { screen, phase, clients, diagnosis } = await statusIn(unwatchedCutover(state));
       assert.deepEqual(
         [phase, clients.served, diagnosis.state],
@@ -38,14 +47,14 @@ describe("a cutover whose run died during the server's restart", () => {
       assert.doesNotMatch(screen, /Pending|delete pod/);
     });
 
-    it(`can be continued or rolled back without the gate blocking (pod: ${state})`, async () => {
+    it(`can be continued or rolled back without the gate blocking if ${LABELS[state]}`, async () => {
       for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }, { rollback: true }]) {
         const { report } = await unwatchedCutover(state).gate(configOf(values));
         assert.equal(blocks(report), false, formatReport(report));
       }
     });
 
-    it(`gets a warning for a rollback that discards writes, because an earlier pod may have served (pod: ${state})`, async () => {
+    it(`gets a warning for a rollback that discards writes if ${LABELS[state]}, because an earlier pod may have served`, async () => {
       const row = await gateRow(unwatchedCutover(state), "rollback-loss", { rollback: true });
       assert.equal(row.outcome, "WARN");
     });

@@ -74,17 +74,25 @@ describe("a server that hangs", () => {
       assert.match(text, /openbao-2 gave no answer within 1 s\. It may be starting, slow, or out of/);
     });
 
-  for (const [why, plant] of [
+  for (const [why, plant, detail = ""] of [
     ["it is the only server", () => hang(new OperatedCluster(1), 0)],
-    ["the other servers have no quorum without it", () => hang(threeVoters().setSealed(2, true), 0)],
-    ["the other servers have no quorum without it", () => hang(hang(threeVoters(), 1), 0)],
+    [
+      "the other servers have no quorum without it",
+      () => hang(threeVoters().setSealed(2, true), 0),
+      ", because one of them is sealed",
+    ],
+    [
+      "the other servers have no quorum without it",
+      () => hang(hang(threeVoters(), 1), 0),
+      ", because one of them hangs too",
+    ],
     ["the other servers are not known to be voters", () => hang(threeVoters().journal(...UNTIL_UNSEAL), 1)],
     [
       "a new pod is not known to open its store",
       () => hang(threeVoters(), 1).fixture.patch(podPath(1), { spec: { volumes: [] } }),
     ],
   ] as const)
-    it(`gets the advice not to delete its pod yet if ${why}`, async () => {
+    it(`gets the advice not to delete its pod yet if ${why}${detail}`, async () => {
       const planted = plant();
       const { state, text } = await screenOf("fixture" in planted ? planted.fixture : planted);
       assert.equal(state, "unknown");

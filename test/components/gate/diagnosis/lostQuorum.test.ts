@@ -20,6 +20,27 @@ type Server =
   | "unbound"
   | "restoring";
 
+const LABELS: Record<Exclude<Server, number>, string> = {
+  sealed: "is sealed",
+  empty: "is empty",
+  joining: "is trying to join",
+  "hangs joining": "hangs while it joins",
+  "no pod": "has a claim but no pod",
+  "no claim": "has neither pod nor claim",
+  pending: "is Pending",
+  unbound: "has a new, unbound claim",
+  restoring: "waits for a volume from a snapshot",
+};
+
+/** Describes the servers for a test's title. */
+const inWords = (servers: readonly Server[]): string =>
+  servers
+    .map(
+      (kind, n) =>
+        `openbao-${n} ${typeof kind === "number" ? `is unsealed at Raft index ${kind}` : LABELS[kind]}`,
+    )
+    .join("; ");
+
 const RECOVERY = /SURVIVOR=|peers\.json/;
 const HARMFUL = /Allow the TCP ports|The data is intact|lost, restore a snapshot/;
 
@@ -65,7 +86,7 @@ describe("the diagnosis of a lost quorum", () => {
     [[49, "hangs joining", "no claim"], 0],
     [["empty", 48, "empty", 49, "no claim"], 3],
   ] as const)
-    it(`names the volume to recover from, and the user's own names, if the servers are: ${servers.join(", ")}`, async () => {
+    it(`names openbao-${survivor} as the server to recover from, with the names for the manual's commands, if ${inWords(servers)}`, async () => {
       const { state, served, text } = await screenWith(...servers);
       assert.deepEqual([state, served], ["lost-quorum", false]);
       assert.match(text, /the quorum is lost, because \d of \d servers have no Raft data/);
@@ -104,7 +125,7 @@ describe("the diagnosis of a lost quorum", () => {
     [[49, "sealed", "sealed"], "no-leader", /npm run unseal/],
     [[49, "sealed", "no pod"], "no-leader", /npm run unseal/],
   ] as const)
-    it(`offers no recovery, and blames neither the network nor a volume, if the servers are: ${servers.join(", ")}`, async () => {
+    it(`offers no recovery, and blames neither the network nor a volume, if ${inWords(servers)}`, async () => {
       const screen = await screenWith(...servers);
       assert.equal(screen.state, state);
       assert.match(screen.text, says);
@@ -118,7 +139,7 @@ describe("the diagnosis of a lost quorum", () => {
     [1, ["empty", "no pod", "no pod"]],
     [3, [49, "empty", "empty", "no pod", "no pod"]],
   ] as const)
-    it(`first asks to restore a StatefulSet with ${replicas} replicas, if the servers are: ${servers.join(", ")}`, async () => {
+    it(`first advises scaling the StatefulSet from ${replicas} back to ${servers.length} replicas if ${inWords(servers)}`, async () => {
       const { fixture } = leaderless(...servers);
       fixture.patch(STATEFUL_SET, { spec: { replicas } });
       const { text } = await screenOf(fixture);

@@ -36,16 +36,23 @@ const STATES = {
   initialised: (fixture: GateFixture) => onPebbleDb(updated(fixture, OLD, ["2.7.3", "pebbledb"])),
 };
 
+const LABELS: Record<string, string> = {
+  pending: "the old pod still runs",
+  crashing: "the new pod crashes",
+  empty: "the new pod has started empty on PebbleDB",
+  initialised: "the new pod's PebbleDB store was initialised",
+};
+
 describe("the diagnosis after an update to OpenBao 2.7", () => {
   for (const [name, plant] of Object.entries(STATES)) {
-    it(`says what happened, that the data is intact, and the Helm revision to go back to (${name})`, async () => {
+    it(`says what happened, that the data is intact, and the Helm revision to go back to, if ${LABELS[name]}`, async () => {
       const { text, commands, problems } = await shown(plant(helmFixture()));
       assert.match(text, /OpenBao 2.7.3, which has no file storage.* intact.*do not initialise/i);
       assert.deepEqual([commands, problems], [rollBackTo(1), 1]);
     });
 
     for (const delivery of ["flux", "external"])
-      it(`says which chart version and image tag to pin (${name}, ${delivery})`, async () => {
+      it(`says which chart version and image tag to pin with delivery ${delivery}, if ${LABELS[name]}`, async () => {
         const { text, commands } = await shown(plant(standaloneFixture()), { delivery });
         assert.match(
           text,

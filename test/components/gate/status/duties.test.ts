@@ -26,18 +26,34 @@ describe("the list of what the user must do after stage land", () => {
     );
   });
 
-  for (const [values, words] of [
-    [{}, /land has printed them.* from Secret openbao-unseal: +npx \S+ unseal prod$/],
+  for (const [title, values, words] of [
     [
+      "refers to the printed values and to the key Secret with the default config",
+      {},
+      /land has printed them.* from Secret openbao-unseal: +npx \S+ unseal prod$/,
+    ],
+    [
+      "names the file in Git that has the values if a checkout is configured",
       { git: { checkout: ".", helmRelease: "release.yaml", branch: "raft" } },
       /They are in Git, in release.yaml\./,
     ],
-    [{ delivery: "external", valuesFile: "asked.yaml" }, /in the tool that deploys the chart/],
-    [{ keyFile: "init.json" }, /takes the key from .*init.json/],
-    [{ replicas: 1 }, /does that\. This command/],
+    [
+      "refers to the tool that deploys the chart with delivery external",
+      { delivery: "external", valuesFile: "asked.yaml" },
+      /in the tool that deploys the chart/,
+    ],
+    [
+      "names the key file if the config key keyFile is set",
+      { keyFile: "init.json" },
+      /takes the key from .*init.json/,
+    ],
+    [
+      "omits the warning against unsealing through a Service if there is one replica",
+      { replicas: 1 },
+      /does that\. This command/,
+    ],
   ] as const)
-    it(`is adapted to the config ${JSON.stringify(values)}`, async () =>
-      assert.match((await linesFor(values)).join(" "), words));
+    it(title, async () => assert.match((await linesFor(values)).join(" "), words));
 
   for (const [script, words] of [
     ['bao operator unseal "$KEY"', /^Keep the postStart hook, which unseals/],
