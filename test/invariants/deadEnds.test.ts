@@ -30,6 +30,21 @@ const IS_ALL = process.env[ALL_DEAD_ENDS] === "1";
 const MOMENTS = IS_ALL ? 5 : 1;
 const { seed, numRuns: unsealMethods } = propertyRuns(SETUPS.unseal.length);
 
+/** What the titles call each run. */
+const RUN_TITLES: Record<Run["run"], string> = {
+  cutover: "stage cutover",
+  replicas: "stage replicas",
+  verify: "stage verify",
+  land: "stage land",
+  "rollback of one node": "a one-node cluster's rollback that keeps the writes",
+  "rollback of three nodes": "a three-node cluster's rollback that keeps the writes",
+  "discarding rollback of one node": "a one-node cluster's rollback that discards the writes",
+  "discarding rollback of three nodes": "a three-node cluster's rollback that discards the writes",
+  "rollback before the Raft values": "the rollback of a cutover that died before it applied the Raft values",
+  "rollback before the stop": "the rollback of a cutover that died just before it stopped the server",
+  "rollback with a narrowed Service": "a rollback that begins while the Service selects only the leader",
+};
+
 const moment = fc.record({
   kind: fc.constantFrom(...FAULTS),
   position: fc.nat(),
@@ -62,7 +77,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
   const moments = fc.sample(moment, { seed, numRuns: runs.length * MOMENTS, unbiased: true });
 
   for (const [index, run] of runs.entries())
-    it(`if run "${run.run}" fails at a random call (delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
+    it(`if ${RUN_TITLES[run.run]} fails at a random call (delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
       const calls = await callsOf(run);
       for (const { kind, position, isAtWrite, ...afterwards } of moments.slice(
         index * MOMENTS,
@@ -153,7 +168,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
     ],
   ];
   for (const [state, run, call, restart, other] of NAMED)
-    it(`if ${state} in run "${run}"`, async () => {
+    it(`if ${state} in ${RUN_TITLES[run]}`, async () => {
       const setup: Run = { run, delivery: "flux", unseal: "key holders", statefulSet: "OnDelete", ...other };
       const at = (await callsOf(setup)).findIndex((name) => call.test(name));
       assert.ok(at >= 0, `no call matches ${call}`);
@@ -232,7 +247,7 @@ describe("if Pulumi cannot open the stack while OpenBao is down, so that steps m
     ["the server is sealed on file storage", "rollback of one node", /^rollback-unseal: /, "the pod"],
   ];
   for (const [state, run, call, restart, other] of STATES)
-    it(`the commands that \`status\` prints restore the service if ${state} in run "${run}"`, async () => {
+    it(`the commands that \`status\` prints restore the service if ${state} in ${RUN_TITLES[run]}`, async () => {
       const setup = { ...CUTOVER, run, ...other };
       const at = (await callsOf(setup)).findIndex((name) => call.test(name));
       assert.ok(at >= 0, `no call matches ${call}`);
@@ -271,7 +286,7 @@ describe("if Pulumi cannot open the stack while OpenBao is down, so that steps m
     ["discarding rollback of one node", "is restarting", "takeover"],
     ["discarding rollback of three nodes", "is sealed", "takeover"],
   ] as const)
-    it(`no step runs if run "${run}" dies before it scales to 0, and every server ${state}`, () =>
+    it(`no step runs if ${RUN_TITLES[run]} dies before it scales to 0, and every server ${state}`, () =>
       afterFault({ ...CUTOVER, run }, { kind: "dies", call: BEFORE_SCALE }, async (user, cluster) => {
         if (run.endsWith("three nodes")) [1, 2].forEach((n) => cluster.pods.restartContainer(n));
         await NOT_STOPPED[state]!(user, cluster);

@@ -84,11 +84,11 @@ describe("the removal of the old file storage (hazard F38)", () => {
       assert.equal(fixture.kube.peek(`${JOBS}/openbao-raft-cleanup`), undefined);
     });
 
-  for (const [exitCode, says] of [
-    [24, /files could not be removed.*\[F88\]/],
-    [28, /no Raft store beside the file storage.*\[F88\]/],
-    [29, /no list of the files that were migrated.*\[F88\]/],
+  for (const [exitCode, cause, says] of [
+    [24, "files could not be removed", /files could not be removed.*\[F88\]/],
+    [28, "the volume has no Raft store", /no Raft store beside the file storage.*\[F88\]/],
+    [29, "the list of the migrated files is missing", /no list of the files that were migrated.*\[F88\]/],
   ] as const)
-    it(`is not recorded as done if its Job exits with ${exitCode}`, async () =>
+    it(`is not recorded as done if its Job exits with ${exitCode} because ${cause}`, async () =>
       notDone(cleanupFileData, jobsEnd(await healthy(), exitCode, { problem: "x" }), says));
 });

@@ -114,16 +114,31 @@ describe("stage land without a Git checkout", () => {
     assert.equal(peek(RELEASE).spec.suspend, undefined);
   });
 
-  for (const [pod, change, words] of [
-    [0, { peers: [peer(0), peer(1), peer(2, { voter: false })] }, /openbao-2 is not a voter/],
-    [0, { peers: undefined }, /the Raft configuration: HTTP/],
-    [0, { isLeader: false }, /no node reports that it is the active node/],
-    [0, { applied: 9 }, /openbao-1 has applied index 1 of 9/],
-    [0, { held: new Set(), healthy: { "openbao-2": false } }, /reports openbao-2 as unhealthy/],
-    [1, { seal: { ...fakeServer("raft", "").seal, sealed: true } }, /openbao-1 is not unsealed/],
-    [2, { up: false }, /openbao-2 is not unsealed/],
+  for (const [pod, change, words, problem] of [
+    [
+      0,
+      { peers: [peer(0), peer(1), peer(2, { voter: false })] },
+      /openbao-2 is not a voter/,
+      "a follower has no vote",
+    ],
+    [0, { peers: undefined }, /the Raft configuration: HTTP/, "the Raft peers cannot be read"],
+    [0, { isLeader: false }, /no node reports that it is the active node/, "there is no leader"],
+    [0, { applied: 9 }, /openbao-1 has applied index 1 of 9/, "a follower lags behind"],
+    [
+      0,
+      { held: new Set(), healthy: { "openbao-2": false } },
+      /reports openbao-2 as unhealthy/,
+      "the leader reports a follower as unhealthy",
+    ],
+    [
+      1,
+      { seal: { ...fakeServer("raft", "").seal, sealed: true } },
+      /openbao-1 is not unsealed/,
+      "a follower is sealed",
+    ],
+    [2, { up: false }, /openbao-2 is not unsealed/, "a follower is down"],
   ] as const)
-    it(`resumes nothing until a degraded cluster has recovered: ${words.source} (F43)`, async () => {
+    it(`resumes nothing while ${problem}, and succeeds once the cluster has recovered (F43)`, async () => {
       await moved();
       await fixture.done("land-git");
       git = { commit: NEW, applies: raft() };
