@@ -65,8 +65,8 @@ export function entry(value: string): string {
 
 /** The sets of tools with which the scripts must work, by their description. */
 export const TOOLSETS: Readonly<Record<string, (job: Job) => Tools | undefined>> = {
-  "the default tools": () => undefined,
-  "GNU's tools": () => ({}),
+  "BusyBox's tools (if installed)": () => undefined,
+  "this machine's tools": () => ({}),
   "bash in place of find": ({ script }) => ({
     shell: ["/bin/bash", "--posix"],
     only: toolsOf(script).filter((tool) => !["find", "xargs", "cmp"].includes(tool)),
