@@ -9,7 +9,7 @@ import { hideFolder, readChunks } from "./scriptLog";
 
 const USAGE = `npm run recording -- NAME [--from TEXT] [--until TEXT] [--hide FOLDER]
   Writes docs/recording.svg from NAME.out and NAME.timing. This records them, in a terminal of 80 columns:
-    script --log-out NAME.out --log-timing NAME.timing
+    script --flush --log-out NAME.out --log-timing NAME.timing
   --from TEXT    begin at the last occurrence of this text
   --until TEXT   end with the first screen that contains this text
   --hide FOLDER  show the paths below this folder as relative paths`;
