@@ -48,7 +48,7 @@ describe("in the stages during which the deployment tool must stay paused (hazar
   );
 
   for (const script of scripts) {
-    it(`step ${script} ${script in WITHOUT ? `does not require the pause, because it ${WITHOUT[script]}` : "requires the pause"}`, async () => {
+    it(`step ${script} ${script in WITHOUT ? `does not require the pause, because it ${WITHOUT[script]}` : "declares that it requires the pause"}`, async () => {
       assert.equal((await scriptOf(script)).needsPause ?? false, !(script in WITHOUT));
     });
   }

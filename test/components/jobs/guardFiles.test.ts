@@ -54,7 +54,7 @@ needs("Linux").describe(
 
 needs("Linux").describe("the tools of the Jobs that work while the server is down (hazard I18)", () => {
   for (const name of ["finalSnapshot.sh", "wipeFresh.sh"] as const)
-    it(`are checked by setOldRaftAside.sh before the stop, and ${name} needs no others`, () => {
+    it(`include none for ${name} beyond those that setOldRaftAside.sh checks before the stop`, () => {
       const script = new JobScript(name, {}, { MIGRATION: "this-migration", ASIDE: "t1" });
       for (const path of ["vault.db", "raft/raft.db", "node-id"]) script.put(path, "the store");
       if (name === "wipeFresh.sh") script.put(FRESH, "this-migration 0\n");

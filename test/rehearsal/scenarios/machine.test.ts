@@ -45,7 +45,7 @@ describe("the cluster that a rehearsal uses", () => {
     "--openbao ./bao",
     "--made-by ./bao --history upgraded",
   ])
-    it(`cannot be a kind cluster with ${words}, and a message says why`, () => {
+    it(`is the self-built one with ${words}, a message says why kind does not work, and a machine that cannot build one refuses`, () => {
       const reason = new RegExp(`${words.split(" ")[0]} does not work with kind: it `);
       assert.throws(
         () => usesKind(optionsOf(words), assert.fail, laptop),

@@ -12,7 +12,7 @@ import {
 import { guardOf } from "../../../support/fakes/jobsEnd";
 
 describe("step rollback-ask-values, when another tool applies the chart", () => {
-  it("waits for the old Helm values before anything is stopped, and has a Job put the fence file on the old file storage meanwhile (F40)", async () => {
+  it("waits for the old Helm values, and has a Job put the fence file on the old file storage meanwhile (F40)", async () => {
     const fixture = (await new ExternalFixture("rollback-ask-values").paused()).applied();
     await fixture.done("ask-raft-values");
     fixture.onRaft();

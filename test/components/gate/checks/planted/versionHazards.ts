@@ -102,7 +102,7 @@ export const versionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "version-source",
-    title: "OpenBao 2.5.0 in the values of a suspended HelmRelease (I11)",
+    title: "the unsupported OpenBao 2.5.0 in the values of a suspended HelmRelease (I11)",
     plant: (fixture) => suspendedTag(fixture, "v2.5.0"),
     found: /server\.image\.tag 2\.5\.0 in the values/,
     beside: ["version-target"],
