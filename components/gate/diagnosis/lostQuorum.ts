@@ -32,7 +32,10 @@ export function lostQuorum(facts: StatusFacts, config: MigrationConfig): Finding
   const held = stores.filter(({ kind }) => kind === "held-back");
   const isQuorumLost = stores.length - lost.length < quorum;
   const isBlocked = held.length > 0 && survivors.length < quorum;
-  if (lost.length > 0 && survivors.length < quorum) {
+  // The manual's commands for held-back pods leave only a later pod running if they are interrupted.
+  const first = valueOr(facts.pods, []).find(({ terminating }) => !terminating)?.ordinal ?? 0;
+  const isShifted = first >= (valueOr(facts.statefulSet, undefined)?.replicas ?? Infinity);
+  if ((lost.length > 0 || isShifted) && survivors.length < quorum) {
     const scaledDown = scaledDownFinding(facts, config, stores);
     if (scaledDown !== undefined) return scaledDown;
   }

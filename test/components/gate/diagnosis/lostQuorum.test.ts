@@ -136,6 +136,8 @@ describe("the diagnosis of a lost quorum", () => {
   for (const [replicas, servers] of [
     [1, ["empty", 49, "no pod"]],
     [1, ["empty", "no claim", 49]],
+    [1, ["no pod", "no pod", 49]],
+    [1, ["no pod", "sealed", "no pod"]],
     [1, ["empty", "no pod", "no pod"]],
     [3, [49, "empty", "empty", "no pod", "no pod"]],
   ] as const)
