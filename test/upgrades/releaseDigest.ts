@@ -22,8 +22,10 @@ export function releaseDigest(root: string): string {
   const hash = createHash("sha256").update(digestOfProgram(root));
   const files = ["package", "rehearsal"]
     .flatMap((folder) => readdirSync(join(root, folder), { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && !/^\.|\.md$/.test(entry.name))
-    .map((entry) => relative(root, join(entry.parentPath, entry.name)));
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(root, join(entry.parentPath, entry.name)))
+    // A rehearsal leaves Helm's cache in a hidden folder.
+    .filter((file) => !/\/\.|\.md$/.test(file));
   for (const file of files.sort()) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
   return hash.digest("hex");
 }
