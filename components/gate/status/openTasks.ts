@@ -18,11 +18,15 @@ import { waiverOf } from "../waivers";
 
 export const TASKS_TITLE = "Still to do";
 
+const CLEANUP_PAGE = "migrating.md#remove-the-old-file-storage";
+
 export interface OpenTask {
   /** Whole sentences that say what is left. */
   readonly text: string;
   /** The commands, the manifest or the page of the manual. It can be empty if the text names the page. */
   readonly fix: readonly RemedyPart[];
+  /** The sentence with a link that the screen shows in place of the fix. */
+  readonly onScreen?: string;
 }
 
 /**
@@ -42,7 +46,12 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
   ]);
   const removeCopies = valueOr(copies, [])
     .filter(({ kind }) => hasLanded || kind !== "file-storage")
-    .map(({ found, fix, commands }) => ({ text: found, fix: [fix, ...commands] }));
+    .map(({ kind, found, fix, commands }) => ({
+      text: found,
+      fix: [fix, ...commands],
+      // The manual explains the command of Pulumi, which the user may never have used.
+      ...(kind === "file-storage" && { onScreen: `To delete them, see ${docsPath(CLEANUP_PAGE)}` }),
+    }));
   if (facts === undefined) return [...removeCopies, ...unreadParts([copies])];
   const { monitoring, workloads, syncOwners, keyCopies } = facts;
   const jobsUnread = valueOr(workloads, undefined)?.jobsUnread;
@@ -121,8 +130,9 @@ export function taskLines(tasks: readonly OpenTask[], place: Place): string[] {
   const isLong = ({ fix }: OpenTask): boolean => remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
   const wrapped = (text: string): string[] => prose(clean(text, 1000), "  ");
   const lines = tasks.flatMap((task) => {
-    const [first = "", ...rest] = wrapped(isLong(task) ? `${task.text} The report has the fix.` : task.text);
-    return [`-${first.slice(1)}`, ...rest, ...(isLong(task) ? [] : remedyLines(task.fix, place, wrapped))];
+    const instead = task.onScreen ?? (isLong(task) ? "The report has the fix." : undefined);
+    const [first = "", ...rest] = wrapped(instead ? `${task.text} ${instead}` : task.text);
+    return [`-${first.slice(1)}`, ...rest, ...(instead ? [] : remedyLines(task.fix, place, wrapped))];
   });
   const again = remedyLines(
     ["This writes the report, with the tasks that are left by then:", own("report")],

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { lastScreen } from "../../../../components/cli/stage/lastScreen";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { readOpenTasks, taskLines } from "../../../../components/gate/status/openTasks";
+import { printed } from "../../../support/printed";
 import { APPLICATION, application } from "../../../support/fixtures/externalFixture";
 import {
   BATCH,
@@ -160,12 +161,14 @@ describe("the tasks that are still to do after stage land", () => {
       assert.equal(await screenOf(withRule(rule), values), "");
     });
 
-  it("include the old file storage, with the commands that delete it", async () => {
+  it("include the old file storage, with a link on the screen, and the commands that delete it for the report", async () => {
     const fixture = withJournal(finished(), UNTIL_LAND);
     assert.match(
       await screenOf(fixture),
-      /data-openbao-0 keeps the old file storage.*cleanup\.fileData data-openbao-0 npm run stage -- prod land\n/,
+      /data-openbao-0 keeps the old file storage.* see docs\/migrating\.md#remove-the-old-file-storage\n/,
     );
+    const [task] = await readOpenTasks(configOf({}), fixture.access);
+    assert.match(printed(task?.fix), /cleanup\.fileData data-openbao-0\s+npm run stage -- \S+ land/);
   });
 
   it("include deleting the copy of the key Secret while it exists, without printing the fingerprint in its name", async () => {
