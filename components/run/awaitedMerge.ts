@@ -46,7 +46,7 @@ export function mergeInstructions(
   { git, valuesFile }: ValuesPlace,
 ): { readonly push?: Instruction; readonly repeat: Instruction } {
   const repeatAfter = (action: string): Instruction => ({
-    text: `${action}. Then run the same command again:`,
+    text: `${action}. Then run this command again:`,
     commands: [own("stage", stage === "harden" ? "harden" : "land")],
   });
   if (git === undefined) {

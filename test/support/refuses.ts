@@ -25,7 +25,7 @@ export async function refuses(work: Promise<unknown>, hazard: string, ...words: 
 
 /** Asserts that the work ends by waiting for a merge, with all these words and without a hazard code. */
 export async function awaitsMerge(work: Promise<unknown>, ...words: RegExp[]): Promise<Refused> {
-  const error = await refuses(work, "F69", /Then run the same command again:\n {2}npm run stage /, ...words);
+  const error = await refuses(work, "F69", /Then run this command again:\n {2}npm run stage /, ...words);
   assert.ok(error instanceof AwaitedMerge, error.message);
   assert.doesNotMatch(printed(error), /F69|would undo|sync the Application/);
   return error;

@@ -36,7 +36,7 @@ export const argocdLanding: OverrideLanding = {
     const wasAsked = (await ctx.journal.entries()).some(isEntryOf("resume", "refused"));
     const detail = `. ${difference.text}. If you have merged the values already, see ${docsPath("delivery.md#if-the-stage-still-waits")}`;
     throw new NotMerged(
-      `Argo CD stays paused until it finds the new Helm values in Git. Do not press Sync${wasAsked ? detail : ""}`,
+      `Argo CD stays paused until it finds the new values in Git. Do not press Sync${wasAsked ? detail : ""}`,
     );
   },
 

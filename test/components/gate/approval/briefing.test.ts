@@ -175,13 +175,13 @@ describe("the briefing that the command stage shows before it asks for approval"
     const text = await briefed(beforeCutover(), { stage: "land" });
     assert.match(
       text,
-      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback .* NOT POSSIBLE once it resumes .* Stop the server of$/,
+      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback .* finds your merge, and then NOT POSSIBLE .*Stop the server of$/,
     );
   });
 
   for (const [delivery, row] of [
-    ["flux", /Rollback still possible if stage land ends by waiting for your merge\. NOT POSSIBLE once/],
-    ["argocd", /Rollback still possible if stage land ends by waiting for your merge\. NOT POSSIBLE once/],
+    ["flux", /Rollback possible until stage land finds your merge, and then NOT POSSIBLE/],
+    ["argocd", /Rollback possible until stage land finds your merge, and then NOT POSSIBLE/],
     ["helm", /Rollback NOT POSSIBLE from stage land on/],
     ["external", /Rollback NOT POSSIBLE from stage land on/],
   ] as const)
