@@ -202,7 +202,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'if (running.verdict !== "pass") return running;',
     by: 'if (version !== "") return running;',
     test: GATE,
-    red: /^the gate uses the check version-\w+ to find OpenBao 2\.5\.0 in the values of a suspended/,
+    red: /^the gate uses the check version-\w+ to find the unsupported OpenBao 2\.5\.0 in the values of a suspended/,
   },
   {
     bug: "openbao/openbao#3921",
