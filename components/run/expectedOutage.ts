@@ -99,7 +99,7 @@ export function describeExpectedOutage(store: MeasuredStore, delays: OutageDelay
   const included = [
     ...(init > 0 ? [`${init} s for your init containers`] : []),
     ...(sleep > 0 ? [`${sleep} s in which your postStart hook sleeps`] : []),
-    ...(distance > 0 ? [`${distance} s for this machine's distance from the cluster`] : []),
+    ...(distance > 0 ? [`${distance} s for your network's latency`] : []),
   ];
   const notes = [
     ...(included.length > 0 ? [`including ${included.join(" and ")}`] : []),

@@ -53,10 +53,7 @@ export function describeConnection(state: ClusterState, config: MigrationConfig)
   const obstacle = whyMachineIsNeeded(state);
   if (obstacle !== undefined)
     return `THIS MACHINE MUST STAY CONNECTED until the outage ends, because ${obstacle}`;
-  const unseal =
-    unsealMethodIn(state, config) === "itself"
-      ? ""
-      : ". The server must then be unsealed as after any restart";
+  const unseal = unsealMethodIn(state, config) === "itself" ? "" : ". The server must then be unsealed";
   return `if this machine fails in the outage, the cluster copies the data and starts OpenBao by itself${unseal}`;
 }
 

@@ -50,7 +50,7 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
       text: found,
       fix: [fix, ...commands],
       // The manual explains the command of Pulumi, which the user may never have used.
-      ...(kind === "file-storage" && { onScreen: `To delete them, see ${docsPath(CLEANUP_PAGE)}` }),
+      ...(kind === "file-storage" && { onScreen: `See ${docsPath(CLEANUP_PAGE)}` }),
     }));
   if (facts === undefined) return [...removeCopies, ...unreadParts([copies])];
   const { monitoring, workloads, syncOwners, keyCopies } = facts;
@@ -75,7 +75,7 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
 
 function scheduleSnapshots({ workloads }: TaskFacts): OpenTask[] {
   if (!workloads.known || workloads.value.schedulesSnapshots) return [];
-  const text = `Schedule Raft snapshots, because nothing that takes them was found in the cluster: ${docsPath("day-after.md#scheduled-snapshots")}`;
+  const text = `Schedule Raft snapshots, because no job in the cluster seems to take them: ${docsPath("day-after.md#scheduled-snapshots")}`;
   return [{ text, fix: [] }];
 }
 
@@ -127,7 +127,8 @@ const MAX_FIX_LENGTH = 320;
 /** Formats the tasks for a terminal. For a long fix, it refers to the report. */
 export function taskLines(tasks: readonly OpenTask[], place: Place): string[] {
   if (tasks.length === 0) return [];
-  const isLong = ({ fix }: OpenTask): boolean => remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
+  const isLong = ({ fix, onScreen }: OpenTask): boolean =>
+    onScreen === undefined && remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
   const wrapped = (text: string): string[] => prose(clean(text, 1000), "  ");
   const lines = tasks.flatMap((task) => {
     const instead = task.onScreen ?? (isLong(task) ? "The report has the fix." : undefined);
@@ -138,5 +139,5 @@ export function taskLines(tasks: readonly OpenTask[], place: Place): string[] {
     ["This writes the report, with the tasks that are left by then:", own("report")],
     place,
   );
-  return ["", `${TASKS_TITLE}:`, ...lines, ...again];
+  return ["", `${TASKS_TITLE}:`, ...lines, ...(tasks.some(isLong) ? again : [])];
 }

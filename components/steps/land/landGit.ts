@@ -3,7 +3,7 @@
 // the checkout's .git folder. The branch is pushed only if the config says so. Without a checkout, the values
 // are printed instead.
 import { writeFileSync } from "node:fs";
-import { normalize, resolve } from "node:path";
+import { normalize, relative, resolve } from "node:path";
 import { mutating } from "../../cluster/failpoint";
 import type { JournalEntry } from "../../cluster/journal";
 import { withLikeliestPlace } from "../../checkout/valuesPlace";
@@ -159,7 +159,7 @@ async function writePullRequest(
   });
   const file = resolve(checkout, await git(checkout, "rev-parse", "--git-path", PULL_REQUEST_FILE));
   await mutating(`write ${PULL_REQUEST_FILE}`, () => writeFileSync(file, text));
-  ctx.log(`A description for the pull request is in ${file}`);
+  ctx.log(`The clone's ${relative(checkout, file)} describes the pull request.`);
 }
 
 /**

@@ -17,10 +17,7 @@ import { ENTRIES } from "../../support/onCluster/productionServer";
 import { PASSWORD, TypicalInstallation } from "../../support/newUser/typicalInstallation";
 import { openBaoInPod } from "../../../rehearsal/cluster/servers";
 
-/** The rows of a user who has nothing left to do. */
 const MAX_ROWS = 200;
-/** This user still has to schedule snapshots, and to delete the old file storage. */
-const MAX_TASK_ROWS = 10;
 const hasMicromamba = executablesOnPath("micromamba").length > 0;
 
 export function typicalInstallation(): void {
@@ -137,16 +134,13 @@ export function typicalInstallation(): void {
     assert.equal(at(await request("GET", "sys/config/state/sanitized"), "data", "disable_cache"), false);
   });
 
-  it(`has shown at most ${MAX_ROWS} lines and a short list of tasks, with no refusal, secret, step id, or command of Pulumi or kubectl`, () => {
+  it(`has shown at most ${MAX_ROWS} lines, with no refusal, secret, step id, or command of Pulumi or kubectl`, () => {
     const shown = runs.map(({ text }) => text).join("");
     assert.doesNotMatch(shown, /Stopped|FAILED|refused|REFUSED|^ +(?:\w+=\S+ )?(?:pulumi|kubectl) /m);
     assert.doesNotMatch(shown, /\b(?:carry|flip|land-git|unseal-0|zero-drift)\b/);
     assert.ok([...lab.keys.shares, lab.keys.rootToken, PASSWORD].every((secret) => !shown.includes(secret)));
     const rows = runs.reduce((sum, run) => sum + run.rows, 0);
-    const [tasks] = /\nStill to do:\n[^]*/.exec(shown) ?? assert.fail(shown);
-    const taskRows = tasks.trimEnd().split("\n").length;
-    console.log(`The four commands filled ${rows} rows of 80 columns, ${taskRows} of them with tasks.`);
-    assert.ok(taskRows <= MAX_TASK_ROWS, tasks);
-    assert.ok(rows - taskRows <= MAX_ROWS, shown);
+    console.log(`The four commands filled ${rows} rows of 80 columns.`);
+    assert.ok(rows <= MAX_ROWS, shown);
   });
 }

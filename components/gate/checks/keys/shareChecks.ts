@@ -71,10 +71,7 @@ export const shareChecks: readonly Check[] = [
         return notApplicable(NOT_USED);
       if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
       if (isPastStage(state, "verify")) return notApplicable("stage land says how to unseal a server");
-      return fail(
-        "the servers will not unseal themselves after a restart, because the key shares stay on this machine",
-        expected,
-      );
+      return fail("the servers will not unseal themselves after a restart", expected);
     },
     remedy: `Nothing has to change for the migration. Keep the key file safe, and unseal each server that restarts later. The command status shows how (${docsPath("seals.md#key-shares-in-a-file")}).`,
   },

@@ -227,7 +227,7 @@ export const raftChecks: readonly Check[] = [
     stage: "replicas",
     hazard: {
       ids: ["I36"],
-      loss: "each restart is an outage, and one volume has the only copy of the data. The chart's disruption budget makes a drain hang",
+      loss: "restarts are outages, drains hang, and data has one copy",
     },
     severity: "warn",
     waivable: true,
@@ -244,7 +244,7 @@ export const raftChecks: readonly Check[] = [
         isChartBudgetOff ? remedy : undefined,
       );
     },
-    remedy: `To let nodes drain, set ${VALUES.budgetEnabled} to false in the Helm values.`,
+    remedy: `Set the Helm value ${VALUES.budgetEnabled} to false.`,
   },
   {
     id: "replicas-landed",

@@ -18,7 +18,7 @@ import {
 
 export interface VolumeFinding {
   readonly volume: Volume;
-  /** A sentence without its full stop. */
+  /** Says which workload or backup uses the claim. It has no full stop, because the gate joins several findings. */
   readonly found: string;
   /** Sentences that lead to the commands, or that end with a page of the manual. */
   readonly fix: string;
@@ -39,7 +39,7 @@ export function volumeFindings({ users }: VolumeUsersView, config: MigrationConf
       volume === "data" ? dataFinding(source, config) : auditFinding(source, missing, config);
     return [{ volume, found: clean(found, 600), fix: clean(fix, 1000), commands }];
   });
-  // The pod and its template usually have the same annotations.
+  // A backup annotation is usually found on both the pod and its template, so repeated findings are removed.
   return findings.filter((one, index) => findings.findIndex(({ found }) => found === one.found) === index);
 }
 

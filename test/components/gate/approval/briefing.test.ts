@@ -71,7 +71,7 @@ describe("the briefing that the command stage shows before it asks for approval"
       "Stage cutover stops openbao-0, and copies all its data to Raft." +
         " Outage about 7 s on a local disk if the store has not grown since stage backup counted 6,184 storage entries, then until it is unsealed by 3 key holders" +
         " Begins not at your yes, but after preparations that can take minutes" +
-        " Connection if this machine fails in the outage, the cluster copies the data and starts OpenBao by itself. The server must then be unsealed as after any restart" +
+        " Connection if this machine fails in the outage, the cluster copies the data and starts OpenBao by itself. The server must then be unsealed" +
         " Key shares 1 unseal round in this run, 4 in total until stage land, each with 3 of 5 shares" +
         " Rollback possible until stage land, and keeps every write Stop the server of",
     );
@@ -113,8 +113,8 @@ describe("the briefing that the command stage shows before it asks for approval"
 
   for (const [unseal, type, outage] of [
     ["people", "OnDelete", "7 s"],
-    ["secret", "OnDelete", "9 s (including 2 s for this machine's distance from the cluster)"],
-    ["secret", "RollingUpdate", "19 s (including 12 s for this machine's distance from the cluster)"],
+    ["secret", "OnDelete", "9 s (including 2 s for your network's latency)"],
+    ["secret", "RollingUpdate", "19 s (including 12 s for your network's latency)"],
   ] as const)
     it(`estimates an outage of ${outage} if a round trip to the cluster takes 200 ms, the config key unseal is ${unseal} and the update strategy is ${type}`, async () => {
       const fixture = beforeCutover();

@@ -63,7 +63,7 @@ describe("the tasks that are still to do after stage land", () => {
     ).join("\n");
     assert.match(
       screen,
-      /from now on:[^]+\n\nStill to do:\n- Schedule Raft snapshots[^]+npm run report -- prod$/,
+      /from now on:[^]+\n\nStill to do:\n- Schedule Raft snapshots[^]+remove-the-old-file-storage$/,
     );
   });
 
@@ -112,6 +112,7 @@ describe("the tasks that are still to do after stage land", () => {
     const fixture = withChartMonitor(finished(), { storage: "raft" });
     const screen = await screenOf(fixture);
     assert.match(screen, /- Add a monitor: .* sealed server\. The report has the fix\.\n/);
+    assert.match(screen, /npm run report -- prod$/);
     assert.doesNotMatch(screen, /apiVersion/);
     const waivers = [{ check: "servers-scraped", reason: "another scraper", expires: "2026-12-01" }];
     assert.equal(await screenOf(fixture, { waivers }), "");
@@ -165,7 +166,7 @@ describe("the tasks that are still to do after stage land", () => {
     const fixture = withJournal(finished(), UNTIL_LAND);
     assert.match(
       await screenOf(fixture),
-      /data-openbao-0 keeps the old file storage.* see docs\/migrating\.md#remove-the-old-file-storage\n/,
+      /data-openbao-0 keeps the old file storage.* See docs\/migrating\.md#remove-the-old-file-storage$/,
     );
     const [task] = await readOpenTasks(configOf({}), fixture.access);
     assert.match(printed(task?.fix), /cleanup\.fileData data-openbao-0\s+npm run stage -- \S+ land/);

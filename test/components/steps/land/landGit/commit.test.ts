@@ -73,8 +73,8 @@ describe("step land-git in a platform repository (hazards F69, H4)", () => {
     assert.deepEqual(observed["commits"], [
       "feat(openbao): let its nodes reach each other on the Raft ports",
     ]);
-    const [, file = ""] = /^A description for the pull request is in (.*)$/m.exec(said.join("\n")) ?? [];
-    const text = readFileSync(file, "utf8");
+    const [, file = ""] = /^The clone's (.*) describes the pull request\.$/m.exec(said.join("\n")) ?? [];
+    const text = readFileSync(join(made.plan.checkout, file), "utf8");
     assert.match(text, /NetworkPolicy openbao-raft; already applied in the cluster/);
     assert.ok(text.includes(`- \`${RAFT_POLICY_FILE}\``) && text.includes(REPLICA_FLOOR_FILE));
   });
