@@ -145,7 +145,7 @@ function describeRollback(state: ClusterState, config: MigrationConfig): string 
   const readsGit = !userAppliesValues && (upgradedRelease === undefined || config.git !== undefined);
   if (reaches(stage, "land"))
     return readsGit && !hasLanded(state)
-      ? "possible until stage land finds your merge, and then NOT POSSIBLE"
+      ? "NOT POSSIBLE after stage land, unless it waits for your merge"
       : "NOT POSSIBLE from stage land on: new writes exist only on Raft";
   if (!reaches(stage, "cutover")) return "not needed: the server keeps running unchanged";
   return method.fromFileStorage

@@ -175,13 +175,13 @@ describe("the briefing that the command stage shows before it asks for approval"
     const text = await briefed(beforeCutover(), { stage: "land" });
     assert.match(
       text,
-      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback .* finds your merge, and then NOT POSSIBLE .*Stop the server of$/,
+      /^Stage cutover .* Stage replicas .* Stage verify .* Stage land .* Rollback NOT POSSIBLE after stage land, unless it waits for your merge .*Stop the server of$/,
     );
   });
 
   for (const [delivery, row] of [
-    ["flux", /Rollback possible until stage land finds your merge, and then NOT POSSIBLE/],
-    ["argocd", /Rollback possible until stage land finds your merge, and then NOT POSSIBLE/],
+    ["flux", /Rollback NOT POSSIBLE after stage land, unless it waits for your merge/],
+    ["argocd", /Rollback NOT POSSIBLE after stage land, unless it waits for your merge/],
     ["helm", /Rollback NOT POSSIBLE from stage land on/],
     ["external", /Rollback NOT POSSIBLE from stage land on/],
   ] as const)
