@@ -6,7 +6,7 @@ import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
 import { runPhases } from "../../../components/steps/runStep";
 import { obeyed } from "../../support/fixtures/obeyedFixture";
 import { moved } from "../../support/fixtures/rollbackFixture";
-import { SCALE, StepFixture } from "../../support/fixtures/stepContext";
+import { RELEASE, SCALE, STATEFUL_SET, StepFixture } from "../../support/fixtures/stepContext";
 import { fixtures } from "../../support/fixtures/stepFixtures";
 import { keepEnvironment } from "../../support/keptEnvironment";
 
@@ -37,6 +37,24 @@ describe("the renewal of the Kubernetes login, which can take two minutes,", () 
     await runPhases(stop, context);
     assert.ok(applied.at(-1)! > applied[0]!, applied.join());
   });
+
+  for (const [method, strategy] of [
+    ["migrate", "RollingUpdate"],
+    ["reseed", "OnDelete"],
+  ] as const)
+    it(`is repeated after the last checks of step stop, before it applies the Helm values or stops the server, with the data path ${method} and the update strategy ${strategy}`, async () => {
+      const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+      await fixture.done("reseed-check");
+      fixture.kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: strategy } } });
+      const context = obeyed(fixture, MIGRATION_METHODS[method]);
+      const reads: number[] = [];
+      onRenewal(fixture, () => {
+        if (reads.push(fixture.kube.reads.length) === 2) throw new Error("the second renewal");
+      });
+      await assert.rejects(runPhases(stop, context), /the second renewal/);
+      assert.ok(reads[1]! > reads[0]!);
+      assert.deepEqual([...fixture.kube.writesTo(RELEASE), ...fixture.kube.writesTo(SCALE)], []);
+    });
 
   it("comes before step rollback-stop looks for volumes to keep attached during the outage", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
