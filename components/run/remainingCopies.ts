@@ -162,10 +162,10 @@ function fileStorage({ claim }: Volume, { stage }: MigrationConfig, hasLanded: b
   return {
     claim: claim.name,
     kind: "file-storage",
-    found: `The claim ${claim.name} keeps the old file storage and its copies.`,
+    found: `The claim ${claim.name} keeps the old file storage.`,
     fix: hasLanded
-      ? "Once you trust the new cluster, delete them:"
-      : `You can delete them after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
+      ? "Once you trust the new cluster, delete that storage and its copies:"
+      : `You can delete that storage and its copies after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
     commands: hasLanded
       ? [setConfig({ "cleanup.fileData": claim.name }), own("stage", stage === "harden" ? stage : "land")]
       : [],

@@ -50,7 +50,7 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
       text: found,
       fix: [fix, ...commands],
       // The manual explains the command of Pulumi, which the user may never have used.
-      ...(kind === "file-storage" && { onScreen: `See ${docsPath(CLEANUP_PAGE)}` }),
+      ...(kind === "file-storage" && { onScreen: `To delete it, see ${docsPath(CLEANUP_PAGE)}` }),
     }));
   if (facts === undefined) return [...removeCopies, ...unreadParts([copies])];
   const { monitoring, workloads, syncOwners, keyCopies } = facts;
