@@ -13,11 +13,14 @@ interface Release {
 
 const FILE = join(__dirname, "lastRelease.json");
 
+/** These files have the config's defaults and the libraries' versions. The stack files are left out, because users edit them. */
+const ROOT_FILES = ["Pulumi.yaml", "package.json", "package-lock.json"];
+
 export function lastRelease(): Release {
   return JSON.parse(readFileSync(FILE, "utf8")) as Release;
 }
 
-/** Returns the digest of everything that users run: the code that acts on a cluster, the rehearsal and the package's own files. */
+/** Returns the digest of the code that acts on a cluster, the rehearsal and the package's own files. */
 export function releaseDigest(root: string): string {
   const hash = createHash("sha256").update(digestOfProgram(root));
   const files = ["package", "rehearsal"]
@@ -26,7 +29,8 @@ export function releaseDigest(root: string): string {
     .map((entry) => relative(root, join(entry.parentPath, entry.name)))
     // A rehearsal leaves Helm's cache in a hidden folder.
     .filter((file) => !/\/\.|\.md$/.test(file));
-  for (const file of files.sort()) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
+  for (const file of [...ROOT_FILES, ...files.sort()])
+    hash.update(`\0${file}\0`).update(readFileSync(join(root, file)));
   return hash.digest("hex");
 }
 
