@@ -11,7 +11,8 @@ const ROUNDING_MS = 1_000;
 /**
  * Runs the credential plugin once more, so that the outage begins with a fresh credential. The old one stays in use if
  * that fails. Some plugins, such as kubelogin, return the same token until it has expired, so this waits for the end of
- * a token that is about to expire. Call it before the checks that must directly precede the stop.
+ * a token that is about to expire. Call it after any slow check, and before the checks that must directly precede
+ * the stop.
  * @throws Refused if OpenBao is available, and the login expires soon and was not renewed (F11)
  */
 export async function renewLogin(

@@ -197,10 +197,12 @@ async function runLastChecks(
   await refuseUnready(ctx, current.pod0?.spec?.nodeName);
   // The next pod must be proven able to start before the Helm values are applied, because with updateStrategy
   // RollingUpdate applying them already replaces the pod.
-  if (isUp) await proveSoleSuccessor(ctx, "cutover");
-  // That proof can take minutes. In all other cases, the login is renewed again after the Helm values are applied.
-  if (!ctx.input.method.fromFileStorage || current.statefulSet.spec?.updateStrategy?.type === "RollingUpdate")
-    await renewLogin(ctx, () => staysAvailable(ctx));
+  if (isUp) {
+    await proveSoleSuccessor(ctx, "cutover");
+    // That proof can take minutes. In all other cases, the login is renewed again after the Helm values are applied.
+    const isRolling = current.statefulSet.spec?.updateStrategy?.type === "RollingUpdate";
+    if (!ctx.input.method.fromFileStorage || isRolling) await renewLogin(ctx, () => staysAvailable(ctx));
+  }
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   return { needsKeyHolders: unsealMethod === "people" };
 }

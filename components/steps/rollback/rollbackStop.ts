@@ -21,6 +21,7 @@ import { announceOutage } from "../../run/outageNotice";
 import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stopAllServers } from "../../server/podControl";
+import { proveSoleSuccessor } from "../../server/successor/prove";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -102,6 +103,8 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     if (ctx.input.rollbackMode === "keep-writes") await assertReadyToKeepWrites(ctx);
     else await testKeyAfterKeyHolders(ctx);
     const isAvailable = async (): Promise<boolean> => (await readServerState(ctx)).status0?.sealed === false;
+    // The test pod can take minutes, so it runs before the login is renewed. stopAllServers reuses its result.
+    await proveSoleSuccessor(ctx, "rollback");
     await renewLogin(ctx, isAvailable);
     await stopAllServers(ctx, "rollback", async () => {
       await ctx.lease.assertHeld();

@@ -4,6 +4,7 @@ import { WATCHER_FILE } from "../../../components/run/unwatched";
 import { stop } from "../../../components/steps/cutover/stop";
 import { rollbackStop } from "../../../components/steps/rollback/rollbackStop";
 import { runPhases } from "../../../components/steps/runStep";
+import { isStartTest } from "../../support/fakes/startTests";
 import { obeyed } from "../../support/fixtures/obeyedFixture";
 import { moved } from "../../support/fixtures/rollbackFixture";
 import { RELEASE, SCALE, STATEFUL_SET, StepFixture } from "../../support/fixtures/stepContext";
@@ -55,6 +56,29 @@ describe("the renewal of the Kubernetes login, which can take two minutes,", () 
       assert.ok(reads[1]! > reads[0]!);
       assert.deepEqual([...fixture.kube.writesTo(RELEASE), ...fixture.kube.writesTo(SCALE)], []);
     });
+
+  it("is not repeated in step stop if RollingUpdate has already replaced the pod, because that would prolong the outage", async () => {
+    const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+    fixture.kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "RollingUpdate" } } });
+    const context = obeyed(fixture, MIGRATION_METHODS.migrate);
+    fixture.rendered("raft").servers["openbao-0"]!.up = false;
+    let renewals = 0;
+    onRenewal(fixture, () => renewals++);
+    await runPhases(stop, context);
+    assert.equal(renewals, 1);
+  });
+
+  it("comes after step rollback-stop has run its test pod, which can take minutes", async () => {
+    const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
+    fixture.statefulSet(1).pod("openbao-0", "uid-0");
+    const testPods = () =>
+      fixture.kube.writes.filter((one) => one.verb === "create" && isStartTest(one) && !one.query?.["dryRun"])
+        .length;
+    const seen: number[] = [];
+    onRenewal(fixture, () => seen.push(testPods()));
+    await fixture.run(rollbackStop);
+    assert.deepEqual([seen, testPods()], [[1], 1]);
+  });
 
   it("comes before step rollback-stop looks for volumes to keep attached during the outage", async () => {
     const fixture = await moved("rollback-stop").wrote("rollback-begin", "act");
