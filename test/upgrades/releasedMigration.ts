@@ -23,7 +23,6 @@ import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
 import { toolPath } from "../../rehearsal/tools/tools";
-import { linkPackages } from "../support/checkout/linkPackages";
 import { CONTENT, POINTS, type Point } from "./record";
 
 export function passed(run: PulumiRun): PulumiRun {
@@ -93,11 +92,14 @@ export class ReleasedMigration {
   }
 }
 
-/** Unpacks the files of a release, and gives them the packages of this checkout. */
+/** Unpacks the files of a release, and installs the packages of its own lock file. */
 function unpackRelease(commit: string, folder: string): string {
   mkdirSync(folder);
   const input = execFileSync("git", ["archive", commit], { cwd: PROJECT_ROOT, maxBuffer: 1 << 28 });
   execFileSync("tar", ["-x", "-C", folder], { input });
-  linkPackages(folder);
+  execFileSync("npm", ["ci", "--ignore-scripts", "--include=dev", "--loglevel=error"], {
+    cwd: folder,
+    timeout: 600_000,
+  });
   return folder;
 }
