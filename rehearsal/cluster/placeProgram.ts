@@ -79,7 +79,7 @@ async function podBinary(source: string, name: string, arch: string): Promise<st
   } catch (cause) {
     rmSync(next, { force: true });
     const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new Error(`go build of ${name} failed (it needs Go 1.24 or later on PATH): ${reason}`, {
+    throw new Error(`go build of ${name} failed (it needs Go 1.27 or later on PATH): ${reason}`, {
       cause,
     });
   }

@@ -28,7 +28,7 @@ export const COMPILER_FLAGS: readonly string[] = ["-trimpath", "-gcflags=all=-dw
 export const buildNote = (): string => cacheDir("tools.build");
 
 /** The oldest Go that the pinned modules are built with. */
-const OLDEST_GO = "1.24";
+const OLDEST_GO = "1.27";
 
 /** Returns the reason why Go cannot be used on this machine, or undefined if it can. */
 export function goProblem(): string | undefined {

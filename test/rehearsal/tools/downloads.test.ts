@@ -7,7 +7,7 @@ import { needs } from "../../support/needs";
 
 const MICROMAMBA = `while [ "$1" != --prefix ]; do shift; done
 mkdir -p "$2/bin"; echo '#!/bin/sh' > "$2/bin/helm"; chmod +x "$2/bin/helm"`;
-const GO = `[ "$1" != version ] || { echo go version go1.26.0; exit; }
+const GO = `[ "$1" != version ] || { echo go version go1.27.0; exit; }
 while [ "$1" != -o ]; do shift; done; echo '#!/bin/sh' > "$2"; chmod +x "$2"`;
 const PULUMI = `[ "$1" != version ] || { echo v3.259.0; exit; }
 to="$PULUMI_HOME/plugins/resource-$4-v$5"; mkdir -p "$to"; echo '#!/bin/sh' > "$to/pulumi-resource-$4"; chmod +x "$to"/*`;

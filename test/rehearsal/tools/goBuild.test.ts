@@ -19,18 +19,18 @@ describe("the Go toolchain that builds the rehearsal's tools", () => {
     return goProblem();
   }
 
-  it("is refused before any build if it is older than 1.24", () => {
-    assert.match(problemOf("go version go1.19.8 linux/amd64") ?? "", /is 1\.19; 1\.24 or newer is needed/);
-    assert.match(problemOf("go version go1.23 linux/amd64") ?? "", /is 1\.23; /);
+  it("is refused before any build if it is older than 1.27", () => {
+    assert.match(problemOf("go version go1.19.8 linux/amd64") ?? "", /is 1\.19; 1\.27 or newer is needed/);
+    assert.match(problemOf("go version go1.26 linux/amd64") ?? "", /is 1\.26; /);
   });
 
-  it("is accepted in version 1.24 or newer, including development versions", () => {
-    for (const version of ["go1.24", "go1.24.0", "go1.26rc1", "devel go1.25-abc123", "go2.0.1"])
+  it("is accepted in version 1.27 or newer, including development versions", () => {
+    for (const version of ["go1.27", "go1.27.0", "go1.28rc1", "devel go1.28-abc123", "go2.0.1"])
       assert.equal(problemOf(`go version ${version} linux/amd64`), undefined, version);
   });
 
   it("is refused if it is not on PATH or prints no version", () => {
-    assert.match(goProblem() ?? "", /not found on PATH; 1\.24 or newer/);
+    assert.match(goProblem() ?? "", /not found on PATH; 1\.27 or newer/);
     assert.match(problemOf("something else") ?? "", /unknown, because "go version" prints "something else"/);
   });
 });

@@ -12,7 +12,7 @@ import { needs } from "../../support/needs";
 // A fake go. It records its calls, and finishes a build only when the file "hold" does not exist.
 const FAKE_GO = `#!/bin/sh
 dir=$(dirname "$0")
-if [ "$1" = version ]; then echo "go version go1.26.0 linux/amd64"; exit 0; fi
+if [ "$1" = version ]; then echo "go version go1.27.0 linux/amd64"; exit 0; fi
 echo "$$ GOFLAGS=$GOFLAGS CGO_ENABLED=$CGO_ENABLED $*" >> "$dir/calls"
 if [ -f "$dir/fail" ]; then echo "undefined: something"; exit 2; fi
 while [ "$1" != -o ]; do shift; done

@@ -1,3 +1,3 @@
 module rehearsal.local/external-secrets
 
-go 1.24
+go 1.27.0

@@ -1,6 +1,6 @@
 module openbao-raft-migration/rehearsal/tools/kustomize-controller
 
-go 1.25.0
+go 1.27.0
 
 // Replace digest lib to master to gather access to BLAKE3.
 // xref: https://github.com/opencontainers/go-digest/pull/66

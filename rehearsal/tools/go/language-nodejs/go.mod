@@ -1,6 +1,8 @@
 module openbao-raft-migration/rehearsal/tools/language-nodejs
 
-go 1.25.11
+go 1.27.0
+
+godebug default=go1.25
 
 require github.com/pulumi/pulumi/sdk/v3 v3.68.0
 

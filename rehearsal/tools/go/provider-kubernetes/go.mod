@@ -1,6 +1,6 @@
 module openbao-raft-migration/rehearsal/tools/provider-kubernetes
 
-go 1.25.11
+go 1.27.0
 
 godebug default=go1.24
 

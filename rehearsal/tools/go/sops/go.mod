@@ -1,6 +1,6 @@
 module openbao-raft-migration/rehearsal/tools/sops
 
-go 1.24.0
+go 1.27.0
 
 tool github.com/getsops/sops/v3/cmd/sops
 
