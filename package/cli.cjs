@@ -7,6 +7,7 @@ if (process.argv[2] === "rehearse") {
   process.argv.splice(2, 1);
   if (isInstalled) loadPart("rehearse");
   else {
+    require("../components/run/refuseOldNode.cjs").refuseOldNode();
     // In a checkout's bundle, the rehearsal would not find the files next to its sources.
     require("tsx/cjs");
     require("../rehearsal/rehearse.ts");

@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { refuseOldNode } from "../components/run/refuseOldNode.cjs";
 import { refuseWindows } from "../components/run/refuseWindows.cjs";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -27,13 +28,8 @@ function isInstalled() {
 }
 
 refuseWindows();
-const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(
-    `Node ${process.versions.node} was found; 20.19 or newer is needed. Install a newer Node and run this again.`,
-  );
-  process.exitCode = 1;
-} else if (!isInstalled()) {
+refuseOldNode();
+if (!isInstalled()) {
   console.error("Installing npm packages (npm ci) ...");
   // These two options override the settings that an outer npm command, such as `npm pack --dry-run`, passes on.
   const complete = ["--include=dev", "--dry-run=false"];

@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["20", latest]
+        node: ["26", latest]
     steps:
       - uses: actions/checkout@v5
         with:

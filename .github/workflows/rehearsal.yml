@@ -31,7 +31,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: lts/*
+          node-version: "26"
           package-manager-cache: false
       - uses: pulumi/actions@v6
         with:

@@ -20,12 +20,11 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 export function readTrustedCertificates(env: NodeJS.ProcessEnv = process.env): string[] {
   const files = env["SSL_CERT_FILE"] ? [env["SSL_CERT_FILE"]] : FILES;
   const folders = env["SSL_CERT_DIR"] ? env["SSL_CERT_DIR"].split(":") : FOLDERS;
-  // Node can read the keychain of macOS from version 22.15 on.
-  const { getCACertificates } = tls as { getCACertificates?: (store: "system") => string[] };
   const texts = [
     ...files.flatMap(readIfPossible).slice(0, 1),
     ...folders.flatMap(listIfPossible).flatMap(readIfPossible),
-    ...(process.platform === "linux" ? [] : (getCACertificates?.("system") ?? [])),
+    // On macOS, the system's CAs are in the keychain.
+    ...(process.platform === "linux" ? [] : tls.getCACertificates("system")),
     ...tls.rootCertificates,
     ...readIfPossible(env["NODE_EXTRA_CA_CERTS"] ?? ""),
   ];

@@ -3,7 +3,7 @@ import { debuglog } from "node:util";
 
 /**
  * The NODE_DEBUG sections that print the headers or bytes of a request, and therefore tokens (tested with
- * Node 20).
+ * Node 26).
  */
 const LEAKING_DEBUG_SECTIONS = ["http", "net", "stream"];
 

@@ -87,7 +87,7 @@ function buildBundleText(contents) {
     stdin: { contents, resolveDir: root },
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     // Pulumi itself loads these packages, and the program must share their state.
     external: ["@pulumi/*"],
     alias: ALIASES,

@@ -2,6 +2,7 @@
 // packed (package/build/). A checkout bundles it from the current sources (bundle.cjs).
 const { existsSync } = require("node:fs");
 const { basename, dirname, join } = require("node:path");
+const { refuseOldNode } = require("./refuseOldNode.cjs");
 const { refuseWindows } = require("./refuseWindows.cjs");
 
 const root = join(__dirname, "../..");
@@ -27,6 +28,7 @@ function loadBuiltFile(name) {
 
 /** Returns the exports of a part. */
 function loadPart(part) {
+  refuseOldNode();
   // The network policies and alerts that a user's own program imports work on every platform.
   if (part !== "library") refuseWindows();
   if (isInstalled) return loadBuiltFile(`${part}.cjs`);

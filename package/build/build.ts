@@ -20,7 +20,7 @@ const OPTIONS = {
   absWorkingDir: PROJECT_ROOT,
   bundle: true,
   platform: "node",
-  target: "node20",
+  target: "node26",
   format: "cjs",
   // The output must not depend on where a linked node_modules really is.
   preserveSymlinks: true,

@@ -63,7 +63,7 @@ export function spellCount(replicas: number, noun = "voter"): string {
 export const OPENBAO_VERSION = "2.4.0";
 
 /** Node's official image, in which the client load and the JWT issuer run. */
-export const NODE_IMAGE = "node:22.20.0-alpine";
+export const NODE_IMAGE = "node:26.15.1-alpine";
 
 /**
  * Returns the official OpenBao image of this version. The rehearsal's own Jobs run in the same image as the

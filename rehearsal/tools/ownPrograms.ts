@@ -44,7 +44,7 @@ export function scriptText(program: OwnScript): string {
     absWorkingDir: PROJECT_ROOT,
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     write: false,
     logLevel: "error",
   });

@@ -177,9 +177,17 @@ describe("the npm package, installed outside its checkout,", () => {
     writeFileSync(join(own, "Pulumi.yaml"), "name: own\nruntime: nodejs\nmain: index.js\n");
     cpSync(join(user, "Pulumi.prod.yaml"), join(own, "Pulumi.prod.yaml"));
     writeFileSync(join(own, "index.ts"), OWN_PROGRAM);
-    // As in the project that `pulumi new typescript` makes.
+    // As in the project that `pulumi new typescript` makes. TypeScript 6 calls its module resolution deprecated.
     const options = ["--strict", "--target", "es2020", "--module", "commonjs", "--moduleResolution", "node"];
-    outside.must(own, "node", join(TYPESCRIPT, "bin/tsc"), ...options, "index.ts");
+    outside.must(
+      own,
+      "node",
+      join(TYPESCRIPT, "bin/tsc"),
+      ...options,
+      "--ignoreDeprecations",
+      "6.0",
+      "index.ts",
+    );
     outside.previewStops(own);
   });
 

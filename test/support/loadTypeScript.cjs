@@ -38,7 +38,7 @@ function compiled(filename) {
     loader: "ts",
     format: "cjs",
     platform: "node",
-    target: "node20",
+    target: "node26",
     // Dynamic imports become `require`, because their paths have no file extension either.
     supported: { "dynamic-import": false },
     // As tsc would: TypeScript that is compiled to CommonJS is strict.
@@ -63,7 +63,7 @@ function bundledLibrary() {
     absWorkingDir: root,
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     minifyWhitespace: true,
     legalComments: "none",
     write: false,

@@ -18,7 +18,7 @@ export function bundledScript(script: string, folder: string): string {
     entryPoints: [script],
     bundle: true,
     platform: "node",
-    target: "node20",
+    target: "node26",
     format: "cjs",
     define: { __dirname: JSON.stringify(join(PROJECT_ROOT, folder)) },
     outfile,
