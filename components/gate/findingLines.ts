@@ -188,8 +188,7 @@ function configFindings(findings: readonly ConfigFinding[], printer: Printer): s
  * finding.
  */
 function rowFindings(rows: readonly Row[], printer: Printer): string[] {
-  const byCause = new Map<string, Row[]>();
-  for (const row of rows) byCause.set(causeOf(row), [...(byCause.get(causeOf(row)) ?? []), row]);
+  const byCause = Map.groupBy(rows, (row) => causeOf(row));
   return [...byCause.values()].flatMap((group) =>
     group[0]!.judgement.unread === undefined ? rowFinding(group[0]!, printer) : unreadFinding(group, printer),
   );

@@ -15,7 +15,7 @@ const finishedJobs = new WeakMap<StepContext["startedJobs"], Map<string, KubeObj
 
 /** Records that the script of a Job without a sidecar has reported its result. */
 export function recordFinished({ startedJobs }: StepContext, job: KubeObject): void {
-  finishedJobs.set(startedJobs, (finishedJobs.get(startedJobs) ?? new Map()).set(nameOf(job), job));
+  finishedJobs.getOrInsert(startedJobs, new Map()).set(nameOf(job), job);
 }
 
 /**

@@ -48,12 +48,7 @@ export async function checkLedger(root: BaoSession, log: LoadLog, discarded?: Wi
 }
 
 function attemptsByPath({ changes = [] }: LoadLog): Map<string, ChangeAttempt[]> {
-  const byPath = new Map<string, ChangeAttempt[]>();
-  for (const attempt of changes) {
-    const path = ITEM_KINDS[attempt.kind].path + attempt.name;
-    byPath.set(path, [...(byPath.get(path) ?? []), attempt]);
-  }
-  return byPath;
+  return Map.groupBy(changes, ({ kind, name }) => ITEM_KINDS[kind].path + name);
 }
 
 /**

@@ -41,7 +41,7 @@ export async function rehearseFailures(run: Rehearsal): Promise<SurvivedFailures
   for (const name of FAILURES) {
     const reason = whyNotCaused(name, options, spec) ?? stopped;
     if (reason !== undefined) {
-      omitted.set(reason, [...(omitted.get(reason) ?? []), name]);
+      omitted.getOrInsert(reason, []).push(name);
       continue;
     }
     const failure = FAILURE_KINDS[name];

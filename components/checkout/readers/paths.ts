@@ -90,9 +90,7 @@ export function globMatcher(pattern: string, crossesFolders = false): (path: str
 
 /** Adds a value to the list of a key. */
 export function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [value]);
-  else list.push(value);
+  lists.getOrInsert(key, []).push(value);
 }
 
 /** Returns `starts` and everything that `next` leads to, nearest first. Cycles do no harm. */

@@ -12,7 +12,7 @@ export function splitCluster(facts: StatusFacts, config: MigrationConfig): Findi
   const clusters = new Map<string, string[]>();
   for (const store of raftStores(facts, config)) {
     const id = store.kind === "data" && !store.status.seal.sealed ? store.status.seal.clusterId : undefined;
-    if (id !== undefined) clusters.set(id, [...(clusters.get(id) ?? []), store.pod]);
+    if (id !== undefined) clusters.getOrInsert(id, []).push(store.pod);
   }
   if (clusters.size < 2) return undefined;
   return {

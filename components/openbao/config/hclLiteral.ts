@@ -41,7 +41,7 @@ export function plainObject(source: string, object: HclObject): Record<string, u
     const [first, ...labels] = item.keys.map((key) => keyName(source, key));
     const inner = plainValue(source, item.value);
     const value = labels.reduceRight<unknown>((nested, label) => ({ [label]: nested }), inner);
-    fields.set(first!, [...(fields.get(first!) ?? []), value]);
+    fields.getOrInsert(first!, []).push(value);
   }
   return Object.fromEntries(
     [...fields].map(([key, values]) => [key, values.length === 1 ? values[0] : values]),

@@ -114,7 +114,7 @@ export function takenFrom(release: HelmRelease): ReadonlyMap<string, readonly st
     const names =
       recorded?.[field.join(".")]?.map((description) => description.replace(/ \(.*$/, "")) ??
       foreignOwners(release, field).map(({ manager }) => manager);
-    for (const name of new Set(names)) found.set(name, [...(found.get(name) ?? []), path.join(".")]);
+    for (const name of new Set(names)) found.getOrInsert(name, []).push(path.join("."));
   }
   return found;
 }

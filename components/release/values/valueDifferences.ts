@@ -59,6 +59,6 @@ function differences(rendered: unknown, live: unknown, path: readonly string[]):
 function matchesWithUnknowns(rendered: unknown, live: unknown): boolean {
   if (typeof rendered !== "string" || !rendered.includes(UNKNOWN)) return false;
   if (typeof live === "object" && live !== null) return false;
-  const known = rendered.split(UNKNOWN).map((text) => text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
+  const known = rendered.split(UNKNOWN).map((text) => RegExp.escape(text));
   return new RegExp(`^${known.join(".*")}$`).test(String(live ?? ""));
 }

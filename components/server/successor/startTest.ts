@@ -40,8 +40,7 @@ export async function runStartTests(
 }
 
 async function runStartTest(ctx: StepContext, successor: Successor, resources: Resources): Promise<Findings> {
-  const passed = passedTests.get(ctx.journal) ?? new Map<string, number>();
-  passedTests.set(ctx.journal, passed);
+  const passed = passedTests.getOrInsert(ctx.journal, new Map());
   let rejection: Findings | undefined;
   for (const place of testPlaces(successor)) {
     const pod = buildTestPod(successor, place, resources);

@@ -198,7 +198,7 @@ function groupByNumber(port: V1NetworkPolicyPort, receivers: readonly PlacedPod[
     for (const container of receiver.pod.spec?.containers ?? []) {
       for (const { name, containerPort, protocol = "TCP" } of container.ports ?? []) {
         if (name !== port.port || protocol !== (port.protocol ?? "TCP")) continue;
-        groups.set(containerPort, [...(groups.get(containerPort) ?? []), receiver]);
+        groups.getOrInsert(containerPort, []).push(receiver);
       }
     }
   }

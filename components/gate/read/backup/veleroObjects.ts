@@ -10,13 +10,7 @@ export type ObjectsOf = (backup: unknown) => readonly unknown[];
 
 /** Groups objects by their Backup. A cluster can have hundreds of Backups, and thousands of such objects. */
 export function groupByBackup(objects: readonly unknown[]): ObjectsOf {
-  const groups = new Map<string | undefined, unknown[]>();
-  for (const object of objects) {
-    const name = labelOf(object, "backup-name");
-    const group = groups.get(name) ?? [];
-    group.push(object);
-    groups.set(name, group);
-  }
+  const groups = Map.groupBy(objects, (object) => labelOf(object, "backup-name"));
   // The UID tells Backups of the same name apart. Velero does not put it on a VolumeSnapshot.
   return (backup) =>
     (groups.get(asLabelValue(nameOf(backup))) ?? []).filter((object) =>
