@@ -1,9 +1,10 @@
 // A stage or a rollback fails or is killed at any call, and then a pod may restart. If the user types what
 // `status` prints, the main Service must serve its clients again within three commands, with every
 // acknowledged write. The same advice must then finish the run.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import assert from "node:assert/strict";
 import { setTimeout as delay } from "node:timers/promises";
+import { xorshift128plus } from "pure-rand/generator/xorshift128plus";
 import { ALL_DEAD_ENDS } from "../scopes";
 import { NS } from "../support/fixtures/gateFixture";
 import { propertyRuns } from "../support/propertyRuns";
@@ -45,6 +46,19 @@ const RUN_TITLES: Record<Run["run"], string> = {
   "rollback with a narrowed Service": "a rollback that begins while the Service selects only the leader",
 };
 
+/**
+ * Returns unbiased values that depend only on the seed. Mocha declares tests synchronously, and some titles
+ * contain these values, so the asynchronous `fc.sample` cannot supply them.
+ */
+function draw<T>(arbitrary: fc.Arbitrary<T>, count: number): T[] {
+  const generator = xorshift128plus(seed);
+  return Array.from({ length: count }, () => {
+    // `fc.Random` works on a copy of the generator, so only the jump makes each value differ from the last.
+    generator.jump();
+    return arbitrary.generate(new fc.Random(generator), undefined).value;
+  });
+}
+
 const moment = fc.record({
   kind: fc.constantFrom(...FAULTS),
   position: fc.nat(),
@@ -74,7 +88,7 @@ describe("after an interrupted stage or rollback, the commands that `status` pri
   this.timeout(300_000);
 
   const runs = setups().flatMap((setup) => keysOf(RUNS).map((run): Run => ({ run, ...setup })));
-  const moments = fc.sample(moment, { seed, numRuns: runs.length * MOMENTS, unbiased: true });
+  const moments = draw(moment, runs.length * MOMENTS);
 
   for (const [index, run] of runs.entries())
     it(`if ${RUN_TITLES[run.run]} fails at a random call (delivery: ${run.delivery}, unseal: ${run.unseal}, StatefulSet: ${run.statefulSet})`, async () => {
@@ -192,8 +206,8 @@ describe("after a cutover that gave up halfway, the commands that `status` print
       }),
     ),
   );
-  const cases = IS_ALL ? all : fc.sample(fc.constantFrom(...all), { seed, numRuns: 2, unbiased: true });
-  const moments = fc.sample(moment, { seed, numRuns: cases.length * MOMENTS, unbiased: true });
+  const cases = IS_ALL ? all : draw(fc.constantFrom(...all), 2);
+  const moments = draw(moment, cases.length * MOMENTS);
 
   for (const [index, one] of cases.entries())
     it(`if it gave up because ${one.obstacle} (delivery: ${one.delivery}, unseal: ${one.unseal}, StatefulSet: ${one.statefulSet})`, async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parse, stringify } from "yaml";
 import { valuesAt } from "../../../components/checkout/committedValues";
 import { land, type LandPlan } from "../../../components/checkout/landing";
@@ -209,7 +209,7 @@ describe("stage land with the config key git.patch (F121)", () => {
 });
 
 describe("the edit of a patch", () => {
-  it("makes base and patch merge to the hardened values, whichever of them defines the volumes and the postStart hook", () => {
+  it("makes base and patch merge to the hardened values, whichever of them defines the volumes and the postStart hook", async () => {
     const part = fc.record(
       {
         postStart: fc.constant(SERVER.postStart),
@@ -232,6 +232,6 @@ describe("the edit of a patch", () => {
       const expected = editedValues(before, hardenedValues(before, wanted));
       assert.deepEqual(merged(base, parse(text)), JSON.parse(JSON.stringify(expected)));
     });
-    fc.assert(property, { seed: 1, numRuns: 100 });
+    await fc.assert(property, { seed: 1, numRuns: 100 });
   });
 });

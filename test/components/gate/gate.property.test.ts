@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseConfig } from "../../../config";
 import { runGate } from "../../../components/gate/gate";
 import { evaluate } from "../../../components/gate/evaluate";
@@ -35,7 +35,7 @@ describe("the gate, with hostile answers from the servers,", () => {
     async (runs) => {
       // One run reads about 40 answers, so this covers more than 10,000.
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.boolean(),
           fc.array(hostileValue, { minLength: 1, maxLength: 8 }),
           fc.integer({ min: 2, max: 60 }),
@@ -78,7 +78,7 @@ describe("the gate, with hostile answers from the servers,", () => {
       fc.base64String({ minLength: 16, maxLength: 64 }),
     );
     await fc.assert(
-      fc.asyncProperty(stored, stored, async (key, token) => {
+      fc.property(stored, stored, async (key, token) => {
         const fixture = standaloneFixture();
         const encode = (text: string) => Buffer.from(text).toString("base64");
         fixture.patch(SECRET, { data: { "unseal-key": encode(key), "root-token": encode(token) } });
@@ -114,8 +114,8 @@ describe("a config with hostile values", () => {
   itInShares(
     "is either parsed or refused with short findings, and never crashes the parser (F62)",
     10_000,
-    (runs) => {
-      fc.assert(
+    async (runs) => {
+      await fc.assert(
         fc.property(raw, (values) => {
           const result = parseConfig(values);
           if (result.ok) return;
@@ -137,7 +137,7 @@ describe("a config with hostile values", () => {
     500,
     async (runs) => {
       const state = await standaloneFixture().readState();
-      fc.assert(
+      await fc.assert(
         fc.property(raw, (values) => {
           const result = parseConfig(values);
           const config = result.ok ? result.config : configOf();
@@ -155,8 +155,8 @@ describe("a config with hostile values", () => {
     assertInert(formatReport(evaluate(result, configOf(), state).report));
   });
 
-  it("is accepted only if its namespace or release is a valid DNS label (F62)", () => {
-    fc.assert(
+  it("is accepted only if its namespace or release is a valid DNS label (F62)", async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom("namespace", "release"),
         fc.oneof(fc.constantFrom(...HOSTILE_TEXTS), fc.string()),

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { phaseIn } from "../../../components/gate/derived/progress";
 import { blocks } from "../../../components/gate/report";
 import { configOf, NS, SECRET } from "../../support/fixtures/gateFixture";
@@ -29,7 +29,7 @@ describe("an unhealthy server or a missing token, at any point of a migration or
     200,
     async (runs) => {
       const cases = fc.tuple(scenarios, fc.constantFrom(...FAULTS));
-      for (const [scenario, fault] of fc.sample(cases, runs)) {
+      for (const [scenario, fault] of await fc.sample(cases, runs)) {
         const [healthy, sick] = [await gateWith(scenario), await gateWith(scenario, fault)];
         const phase = phaseIn(healthy.state);
         const where = `${fault} in ${JSON.stringify(scenario)}`;

@@ -1,7 +1,7 @@
 // Compares the program's reading of topology spread constraints and pod anti-affinity with the real scheduler's.
 import assert from "node:assert/strict";
 import type { V1Pod } from "@kubernetes/client-node";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { kubeClient, removeIfExists, type KubeClient } from "../../../components/cluster/kubeClient";
 import type { KubeObject } from "../../../components/cluster/kubeObject";
 import { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
@@ -131,7 +131,8 @@ describe("the program's evaluation of topology spread constraints and pod anti-a
   it("allows the same nodes as the real scheduler, for each of many generated pods", async () => {
     const around = await readSurroundings(kube, namespace);
     const counts = new Set<number>();
-    for (const [n, one] of fc.sample(candidates, { seed: 1, numRuns: CASES, unbiased: true }).entries()) {
+    const drawn = await fc.sample(fc.noBias(candidates), { seed: 1, numRuns: CASES });
+    for (const [n, one] of drawn.entries()) {
       const pod = idlePod(`case-${n}`, one.labels, {
         nodeSelector: one.nodeSelector,
         topologySpreadConstraints: one.spread,

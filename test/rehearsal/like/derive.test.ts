@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { textAt } from "../../../components/cluster/fields";
 import { configMap } from "../../../components/openbao/config/mergedConfig";
 import { auditDevices, listenerTls } from "../../../components/openbao/config/serverConfig";
@@ -85,9 +85,9 @@ audit "http" "three" { options { uri = "https://${secret}" headers = "${secret}"
 }
 
 describe("the source server that rehearse --like derives from production", () => {
-  it("contains none of production's credentials, wherever they are, with a server config in HCL or in JSON", () => {
+  it("contains none of production's credentials, wherever they are, with a server config in HCL or in JSON", async () => {
     const secrets = fc.stringMatching(/^[a-z][0-9][a-zA-Z0-9]{14,30}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(secrets, fc.boolean(), (secret, asJson) => {
         const parts = plantedWith(secret);
         const serverConfig = asJson ? JSON.stringify(configMap(parts.serverConfig!)) : parts.serverConfig;

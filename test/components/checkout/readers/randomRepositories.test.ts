@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { posix } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ThisCluster } from "../../../../components/checkout/readers/findReaders";
 import {
   application,
@@ -78,7 +78,7 @@ function oneCluster(layout: Layout): { files: Files; file: string; folders: stri
 describe("the search for other installations that read a file, in random repositories", () => {
   itInShares("reports nothing with one cluster, and reports a second overlay once it is added", 100, (runs) =>
     fc.assert(
-      fc.asyncProperty(layouts, async (layout) => {
+      fc.property(layouts, async (layout) => {
         const { files, file, folders, here } = oneCluster(layout);
         const alone = await readersOf(file, files, here);
         assert.deepEqual([alone.others, alone.isOwnUnknown], [[], false]);

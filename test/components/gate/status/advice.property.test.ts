@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import childProcess from "node:child_process";
 import { mock } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseConfig } from "../../../../components/config/readConfig";
 import { partsOf, type RemedyPart } from "../../../../components/config/remedy";
 import { runGate } from "../../../../components/gate/gate";
@@ -129,8 +129,8 @@ describe("the advice of the preview and the status, in generated clusters,", () 
       delivery: n % 2 === 0 ? "helm" : "external",
     }));
     const some = (all: readonly Scenario[]): Scenario[] => all.slice(0, numRuns);
-    for (const scenario of [...KNOWN, ...some(planted), ...fc.sample(scenarios, { seed, numRuns })])
-      cases.push(await caseOf(scenario));
+    const drawn = await fc.sample(scenarios, { seed, numRuns });
+    for (const scenario of [...KNOWN, ...some(planted), ...drawn]) cases.push(await caseOf(scenario));
   });
   after(() => mock.reset());
 

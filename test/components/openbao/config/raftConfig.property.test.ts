@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { propertyRuns } from "../../../support/propertyRuns";
 import { hclItems } from "../../../../components/openbao/config/hclBlocks";
 import { raftConfig } from "../../../../components/openbao/config/raftConfig";
@@ -43,8 +43,8 @@ const fillers = fc.array(filler, { maxLength: 4 }).map((parts) => parts.join("")
 const path = hostile.filter((text) => text !== "");
 
 describe("raftConfig, for any config", () => {
-  it("keeps all unrelated text byte for byte, and returns a Raft config with the same storage path", () => {
-    fc.assert(
+  it("keeps all unrelated text byte for byte, and returns a Raft config with the same storage path", async () => {
+    await fc.assert(
       fc.property(fillers, fillers, fillers, path, (first, second, third, storagePath) => {
         const listener = (more: string): string =>
           `listener "tcp" {\n  address = "[::]:8200"\n  tls_disable = 1\n${more}}\n`;
@@ -65,8 +65,8 @@ describe("raftConfig, for any config", () => {
     );
   });
 
-  it("either converts the text or throws a ServerConfigError, and never fails in another way", () => {
-    fc.assert(
+  it("either converts the text or throws a ServerConfigError, and never fails in another way", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(filler, hostile), { maxLength: 6 }), (parts) => {
         try {
           raftConfig(

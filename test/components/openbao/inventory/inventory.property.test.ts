@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareInventory } from "../../../../components/openbao/inventory/compareInventory";
 import { canonicalJson } from "../../../../components/openbao/inventory/digester";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
@@ -23,7 +23,7 @@ const kv1 = fc.dictionary(path, fc.dictionary(fc.string(), fc.jsonValue()), { mi
 describe("for randomly generated content,", () => {
   it("two inventories of the same content compare as equal, whatever the names and values are", () =>
     fc.assert(
-      fc.asyncProperty(kv1, async (entries) => {
+      fc.property(kv1, async (entries) => {
         const content = { ...modelContent(), kv1: entries };
         const result = compareInventory(await take(content), await take(structuredClone(content)), {
           volatile: [],
@@ -36,7 +36,7 @@ describe("for randomly generated content,", () => {
 
   it("the comparison of inventories finds any single secret that is lost or changed", () =>
     fc.assert(
-      fc.asyncProperty(kv1, fc.nat(), fc.boolean(), async (entries, pick, lose) => {
+      fc.property(kv1, fc.nat(), fc.boolean(), async (entries, pick, lose) => {
         const before = await take({ ...modelContent(), kv1: entries });
         const names = Object.keys(entries);
         const name = names[pick % names.length]!;

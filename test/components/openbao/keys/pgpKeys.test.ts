@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readPgpKeys } from "../../../../components/openbao/keys/pgpKeys";
 import { pgpFile } from "../../../../components/openbao/keys/pgpPackets";
 import { PGP } from "../../../support/fixtures/pgp";
@@ -85,8 +85,8 @@ describe("the PGP keys of people who get a key share", () => {
     );
   });
 
-  it("are parsed without an exception, whatever bytes they contain", () => {
-    fc.assert(
+  it("are parsed without an exception, whatever bytes they contain", async () => {
+    await fc.assert(
       fc.property(fc.nat(binary.length - 1), fc.nat(255), fc.nat(binary.length), (at, byte, length) => {
         const bytes = Buffer.from(binary);
         bytes[at] = byte;
@@ -94,7 +94,7 @@ describe("the PGP keys of people who get a key share", () => {
       }),
       propertyRuns(100),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => void pgpFile(Buffer.from(bytes))),
       propertyRuns(100),
     );

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { keyFingerprint, proveKey, storeDigest } from "../../../../components/openbao/keys/proveKey";
 import { combineShares } from "../../../../components/openbao/keys/shamir";
 import { encodingsOf } from "../../../../rehearsal/claims/leaks/leakScan";
@@ -44,9 +44,9 @@ describe("proveKey, which tests an unseal key by decrypting the keyring (hazard 
     assert.match(proof.why, /the keyring/);
   });
 
-  it("refuses a key in which any single bit is flipped", () => {
+  it("refuses a key in which any single bit is flipped", async () => {
     const { key, entries } = sealedStore();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(255), (bit) => {
         const other = Buffer.from(key, "hex");
         other[bit >> 3]! ^= 1 << (bit & 7);
@@ -56,11 +56,11 @@ describe("proveKey, which tests an unseal key by decrypting the keyring (hazard 
     );
   });
 
-  it("does not succeed if the stored root key or the keyring is damaged or cut off at any byte that an unseal reads (hazard I18)", () => {
+  it("does not succeed if the stored root key or the keyring is damaged or cut off at any byte that an unseal reads (hazard I18)", async () => {
     const { key, entries } = sealedStore();
     const { storedKeys, keyring } = entries as { storedKeys: Buffer; keyring: Buffer };
     const bytes = storedKeys.length + keyring.length;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes - 1), fc.integer({ min: 1, max: 255 }), fc.boolean(), (at, change, cut) => {
         const damage = (entry: Buffer, place: number): Buffer => {
           if (place < 0 || place >= entry.length) return entry;
@@ -91,9 +91,9 @@ describe("proveKey, which tests an unseal key by decrypting the keyring (hazard 
     assert.equal(refusal([key], { ...entries, storedKeys }).reason, "unknown-format");
   });
 
-  it("never throws and never includes the key in its result, whatever the input is", () => {
+  it("never throws and never includes the key in its result, whatever the input is", async () => {
     const { entries } = sealedStore();
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.string({ maxLength: 80 }), { minLength: 1, maxLength: 4 }),
         fc.uint8Array({ maxLength: 60 }),

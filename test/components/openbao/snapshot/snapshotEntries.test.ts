@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StateReader } from "../../../../components/openbao/snapshot/snapshotEntries";
 
 const varint = (n: number): number[] => (n < 128 ? [n] : [(n % 128) | 128, ...varint(Math.floor(n / 128))]);
@@ -24,10 +24,10 @@ function read(state: Buffer, piece: number) {
 }
 
 describe("the reader of the storage entries in a snapshot's state", () => {
-  it("finds the same entry names however the stream is split into chunks", () => {
+  it("finds the same entry names however the stream is split into chunks", async () => {
     const key = fc.string({ unit: "grapheme", minLength: 1, maxLength: 200, size: "max" });
     const entries = fc.array(fc.tuple(key, fc.nat(20_000)), { minLength: 1, maxLength: 5 });
-    fc.assert(
+    await fc.assert(
       fc.property(entries, fc.integer({ min: 1, max: 300 }), (all, piece) => {
         const state = Buffer.concat(all.map(([name, bytes]) => entry(name, bytes)));
         assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { PROJECT_ROOT } from "../../../../components/config/projectRoot";
 import { parseConfig } from "../../../../config";
 import type { Stage } from "../../../../components/config/configSchema";
@@ -21,8 +21,8 @@ import { configOf, SECRET, standaloneFixture } from "../../../support/fixtures/g
 const AT = "2026-11-24T08:30:00.000Z";
 
 describe("manipulated rehearsal evidence", () => {
-  it("is refused with a short message, and never causes a crash, whatever form it has (F63)", () => {
-    fc.assert(
+  it("is refused with a short message, and never causes a crash, whatever form it has (F63)", async () => {
+    await fc.assert(
       fc.property(hostileValue, (value) => {
         const parsed = parseEvidence(value);
         assert.ok("fault" in parsed && parsed.fault.length < 500);
@@ -31,11 +31,11 @@ describe("manipulated rehearsal evidence", () => {
     );
   }).timeout(60_000);
 
-  it("never proves a stage with altered data, whichever single part of it is changed (F64)", () => {
+  it("never proves a stage with altered data, whichever single part of it is changed (F64)", async () => {
     const whole = evidence(AT);
     const text = JSON.stringify(whole);
     let changed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat({ max: 110 }),
         fc.constantFrom(...HOSTILE_TEXTS, null, 1, {}, []),
@@ -64,9 +64,9 @@ describe("hostile strings in the config or on the command line", () => {
     fc.string({ unit: codePoint, minLength: 1, maxLength: 60 }),
   );
 
-  it("reach a step's input unchanged, and without raw control characters in its environment (F62)", () => {
+  it("reach a step's input unchanged, and without raw control characters in its environment (F62)", async () => {
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, text, text, (context, checkout, helmRelease, volatile) => {
         const git = { checkout, helmRelease };
         for (const values of [
@@ -90,8 +90,8 @@ describe("hostile strings in the config or on the command line", () => {
     assert.ok(accepted > propertyRuns(2500).numRuns, `${accepted} accepted`);
   }).timeout(60_000);
 
-  it("are either refused by npm run stage, or give only a harmless stack name (F62)", () => {
-    fc.assert(
+  it("are either refused by npm run stage, or give only a harmless stack name (F62)", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(text, fc.constantFrom("prod", "backup", "--yes")), { maxLength: 4 }),
         (argv) => {
