@@ -55,8 +55,7 @@ export class KubeConfig extends library.KubeConfig {
     const { server = "", proxyUrl = "", caData, caFile, skipTLSVerify } = this.getCurrentCluster() ?? {};
     const trusted = (): string[] => (this.trustedCertificates ??= readTrustedCertificates());
     if (/^https:/i.test(server) && !caData && !caFile && !skipTLSVerify) options.ca = trusted();
-    await (this.withPluginAuthenticator()?.applyToHTTPSOptions(options) ??
-      super.applyToHTTPSOptions(options));
+    await this.forOneRequest().applyToHTTPSOptions(options);
     // Trust the cluster's CA even if it is an intermediate CA.
     options.allowPartialTrustChain = true;
     // The library's agent (hpagent) has separate options for the connection to the proxy itself.
@@ -72,25 +71,26 @@ export class KubeConfig extends library.KubeConfig {
   override applySecurityAuthentication(
     context: Parameters<library.KubeConfig["applySecurityAuthentication"]>[0],
   ): Promise<void> {
-    return (
-      this.withPluginAuthenticator()?.applySecurityAuthentication(context) ??
-      super.applySecurityAuthentication(context)
-    );
+    return this.forOneRequest().applySecurityAuthentication(context);
   }
 
   /**
-   * Returns a config of the current context whose credentials come from `pluginAuthenticator`, or undefined if
-   * the user has no credential plugin. The library asks an added authenticator only about users that none of its
-   * own accepts, so the user in that config has no `exec` section.
+   * Returns a new config with only the current cluster and user. The library keeps one agent for each config, and with it
+   * the first client certificate and timeout, so a renewed certificate would never reach a proxy.
    */
-  private withPluginAuthenticator(): library.KubeConfig | undefined {
+  private forOneRequest(): library.KubeConfig {
     const [cluster, user, authenticator] = [
       this.getCurrentCluster(),
       this.getCurrentUser(),
       this.pluginAuthenticator,
     ];
-    if (!cluster || !user || !authenticator?.isAuthProvider(user)) return undefined;
     const config = new library.KubeConfig();
+    if (!cluster) return config;
+    if (!user || !authenticator?.isAuthProvider(user)) {
+      config.loadFromClusterAndUser(cluster, user ?? { name: "" });
+      return config;
+    }
+    // The library asks an added authenticator only about users that none of its own accepts.
     config.loadFromClusterAndUser(cluster, { ...user, exec: undefined, authProvider: undefined });
     config.addAuthenticator({
       isAuthProvider: () => true,

@@ -18,11 +18,6 @@ const { basename, dirname, join, parse } = require("node:path");
 const { Script } = require("node:vm");
 
 const root = join(__dirname, "../..");
-/**
- * The Kubernetes library includes a URL parser for old versions of Node, with a table of 260 kB. Node's own
- * parser replaces it.
- */
-const ALIASES = { "whatwg-url": "node:url" };
 const sha256 = (content) => createHash("sha256").update(content).digest("hex");
 const DIGEST_LENGTH = 64;
 
@@ -90,7 +85,6 @@ function buildBundleText(contents) {
     target: "node26",
     // Pulumi itself loads these packages, and the program must share their state.
     external: ["@pulumi/*"],
-    alias: ALIASES,
     // node_modules may be a symbolic link, so the bundle cannot find the project from its own location.
     // `__dirname` is fixed to the folder of the sources.
     define: { __dirname: JSON.stringify(join(root, "components")) },
@@ -175,4 +169,4 @@ function loadBundle(name, path) {
   return run(file);
 }
 
-module.exports = { ALIASES, loadBundle };
+module.exports = { loadBundle };

@@ -14,7 +14,6 @@ const load = createRequire(join(PROJECT_ROOT, "package.json"));
 const { PARTS } = load("./components/run/loadPart.cjs") as {
   readonly PARTS: Readonly<Record<string, string>>;
 };
-const { ALIASES } = load("./components/run/bundle.cjs") as { readonly ALIASES: Record<string, string> };
 
 const OPTIONS = {
   absWorkingDir: PROJECT_ROOT,
@@ -34,6 +33,14 @@ const KUBERNETES_EXPORTS = "./components/cluster/kubernetesExports";
 const dropUnusedClientFiles: Plugin = {
   name: "drop unused files of the Kubernetes client",
   setup(plugin) {
+    // PortForward imports the generated API, which is 4 MB, to find the pods of a Service or Deployment. The program
+    // forwards only to pods that it names.
+    plugin.onResolve({ filter: /^\.\/gen\/index\.js$/ }, ({ importer }) =>
+      basename(importer) === "portforward.js" ? { path: "generated API", namespace: "left-out" } : undefined,
+    );
+    plugin.onLoad({ filter: /^/, namespace: "left-out" }, () => ({
+      contents: "export let AppsV1Api, CoreV1Api;",
+    }));
     plugin.onResolve({ filter: /^\..*\.js$/ }, ({ path, resolveDir }) =>
       resolveDir.includes(join("@kubernetes", "client-node", "dist"))
         ? { path: join(resolveDir, path), sideEffects: false }
@@ -105,7 +112,6 @@ async function buildLibrary(name: string): Promise<void> {
     ...OPTIONS,
     stdin,
     outfile: libraryFile(name),
-    alias: ALIASES,
     plugins: [dropUnusedClientFiles],
   });
 }

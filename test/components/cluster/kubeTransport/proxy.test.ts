@@ -1,14 +1,18 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { createServer as tlsServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
+import { join } from "node:path";
+import type { TLSSocket } from "node:tls";
 import { kubeClient } from "../../../../components/cluster/kubeClient";
 import { KubeTransport } from "../../../../components/cluster/kubeTransport";
-import type { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
+import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
 import { configOf, serverOf } from "../../../support/fakes/apiServer";
 import { TestCertificates } from "../../../support/fixtures/testCertificates";
 import { listen } from "../../../support/cleanUp";
+import { tempFolder } from "../../../support/tempFolder";
 
 describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () => {
   const through = (server: Server, proxyUrl: string): KubeConfig => {
@@ -66,6 +70,34 @@ describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () =>
     assert.equal(await answer(certificates.ca), "{}");
     await assert.rejects(answer(certificates.signed("other", "IP:127.0.0.1").cert), { status: 0 });
     assert.equal(asked.length, 2);
+  });
+
+  it("presents a client certificate that was renewed on disk since the last request", async () => {
+    const certificates = new TestCertificates();
+    const proxy = await proxyServer([]);
+    const options = { ...certificates.signed("api", "IP:127.0.0.1"), ca: certificates.ca, requestCert: true };
+    const server = tlsServer(options, ({ socket }, response) =>
+      response.end((socket as TLSSocket).getPeerCertificate().subject.CN),
+    );
+    await listen(server);
+    const folder = tempFolder("certificate");
+    const user = { name: "me", certFile: join(folder, "tls.crt"), keyFile: join(folder, "tls.key") };
+    const cluster = {
+      name: "far",
+      server: `https://127.0.0.1:${portOf(server)}`,
+      proxyUrl: `http://127.0.0.1:${portOf(proxy)}`,
+      caData: Buffer.from(certificates.ca).toString("base64"),
+      skipTLSVerify: false,
+    };
+    const config = new KubeConfig();
+    config.loadFromClusterAndUser(cluster, user);
+    const transport = new KubeTransport(config);
+    for (const name of ["first", "renewed"]) {
+      const { cert, key } = certificates.signed(name, "DNS:client.example.test");
+      writeFileSync(user.certFile, cert);
+      writeFileSync(user.keyFile, key);
+      assert.equal(await transport.send({ method: "GET", path: "/version" }), name);
+    }
   });
 
   it("fails a request at its timeout if the proxy hangs, and at once if the client is closed", async () => {
