@@ -17,13 +17,16 @@ export type RaftStore = { readonly pod: string; readonly ordinal: number } & (
   | { readonly kind: "empty" | "no-volume" | "held-back" | "unknown" }
 );
 
+/** No Raft cluster has this many servers, but a StatefulSet may ask for two billion. */
+const MAX_SERVERS = 100;
+
 /** Returns one entry for each replica of the StatefulSet, and for each further pod that still exists. */
 export function raftStores(facts: StatusFacts, { release }: MigrationConfig): RaftStore[] {
   const set = valueOr(facts.statefulSet, undefined);
   const pods = valueOr(facts.pods, []);
   const count = Math.max(set?.replicas ?? 0, ...pods.map(({ ordinal }) => ordinal + 1));
   const stores: RaftStore[] = [];
-  for (let ordinal = 0; ordinal < count; ordinal++) {
+  for (let ordinal = 0; ordinal < Math.min(count, MAX_SERVERS); ordinal++) {
     const pod = `${release}-${ordinal}`;
     const answer = facts.servers[pod];
     const status = answer?.known === true ? answer.value : undefined;
