@@ -1,15 +1,5 @@
 // The files of one commit, read from Git's objects without a working tree and without the network.
-import {
-  binaryTag,
-  CORE_SCHEMA,
-  legacyMapTag,
-  loadAll,
-  mergeTag,
-  omapTag,
-  pairsTag,
-  setTag,
-  timestampTag,
-} from "js-yaml";
+import { loadAll } from "js-yaml";
 import { refusal, type LandRefusal } from "../../run/landRefusal";
 import { clean } from "../../text/text";
 import { gitErrorText, gitOffline, splitBlobs } from "../git";
@@ -22,19 +12,6 @@ const MAX_FILE_BYTES = 8 * 1024 ** 2;
 const BATCH_BYTES = 32 * 1024 ** 2;
 /** Linux also gives up after this many links in one path. */
 const MAX_LINKS = 40;
-/**
- * A document that cannot be parsed is left out, so the schema has every tag that Kubernetes accepts. `legacyMapTag`
- * allows a mapping as a key, which is how YAML reads a template's `{{ .Values.name }}`.
- */
-const SCHEMA = CORE_SCHEMA.withTags(
-  mergeTag,
-  legacyMapTag,
-  binaryTag,
-  timestampTag,
-  setTag,
-  omapTag,
-  pairsTag,
-);
 const LINK_MODE = "120000";
 
 export class CommitTree {
@@ -182,7 +159,7 @@ export class CommitTree {
 /** The package `yaml`, which edits the files, is too slow for thousands of them. */
 function parse(text: string): unknown[] | undefined {
   try {
-    return loadAll(text, { schema: SCHEMA, json: true });
+    return loadAll(text, undefined, { json: true });
   } catch {
     return undefined;
   }

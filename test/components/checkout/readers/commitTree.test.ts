@@ -24,6 +24,12 @@ describe("a manifest that is read from a commit", () => {
     ["a Helm expression as a value", "name: {{ .Values.name }}\nspec:\n  path: apps/prod\n"],
     ["a line of a Helm template", "{{- if .Values.on }}\nspec:\n  path: apps/prod\n{{- end }}\n"],
     ["a key that appears twice", "spec:\n  path: apps/old\n  path: apps/prod\n"],
+    [
+      "a list whose closing bracket is not indented",
+      "resources: [\n  ../base\n]\nspec:\n  path: apps/prod\n",
+    ],
+    ["a quoted text whose second line is not indented", "spec:\n  note: 'one\n  two'\n  path: apps/prod\n"],
+    ["a comment directly after a value", 'spec:\n  path: "apps/prod"# The only cluster.\n'],
     ["a binary value", "data: !!binary aGk=\nspec:\n  path: apps/prod\n"],
     ["a tagged timestamp", "since: !!timestamp 2026-01-01\nspec:\n  path: apps/prod\n"],
     ["a set", "names: !!set { a, b }\nspec:\n  path: apps/prod\n"],
