@@ -5,7 +5,7 @@ import { debuglog } from "node:util";
  * The NODE_DEBUG sections that print the headers or bytes of a request, and therefore tokens (tested with
  * Node 26).
  */
-const LEAKING_DEBUG_SECTIONS = ["http", "net", "stream"];
+const LEAKING_DEBUG_SECTIONS = ["http", "https", "net", "stream"];
 
 /**
  * Protects the tokens and keys in this process from its environment. Call it before the first request.

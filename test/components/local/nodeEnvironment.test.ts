@@ -24,7 +24,7 @@ describe("the guard against unsafe settings in Node's environment", () => {
       { cwd: PROJECT_ROOT, env: { ...process.env, ...env }, encoding: "utf8" },
     );
 
-  for (const sections of ["http", "timer,NET", "*"]) {
+  for (const sections of ["http", "https", "timer,NET", "*"]) {
     it(`stops the program if NODE_DEBUG=${sections} would print requests with their tokens`, () => {
       const { status, stderr } = guarded({ NODE_DEBUG: sections });
       assert.notEqual(status, 0);
