@@ -7,7 +7,8 @@ interface HelmReleaseList {
 }
 
 // The API server ends each watch after this time, which limits how long a dead connection can go unnoticed.
-const watchSeconds = 240;
+// It is shorter than the 30 seconds without an event after which the Kubernetes library fails a watch.
+const watchSeconds = 25;
 const firstRetryMs = 250;
 const longestRetryMs = 5_000;
 
