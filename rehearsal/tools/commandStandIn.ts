@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { scriptText } from "./ownPrograms";
 
 const SOURCES = resolve(__dirname, "..", "standins", "commandPlugin");
@@ -60,11 +61,11 @@ function launcher(folder: string): string {
 }
 
 /**
- * Returns the bundle's file name. The name contains a digest of the sources, so a bundle from another
- * checkout or from older sources is never reused.
+ * Returns the bundle's file name. The name contains a digest of the sources and of the libraries' versions, so a bundle
+ * from another checkout or from older sources is never reused.
  */
 function bundleName(): string {
-  const hash = createHash("sha256").update(readFileSync(require.resolve("@pulumi/pulumi/package.json")));
+  const hash = createHash("sha256").update(readFileSync(join(PROJECT_ROOT, "package.json")));
   for (const entry of readdirSync(SOURCES).sort()) {
     if (entry.endsWith(".ts")) hash.update(`\0${entry}\0`).update(readFileSync(join(SOURCES, entry)));
   }
