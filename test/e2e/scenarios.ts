@@ -258,6 +258,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release 6a219312 has passed stage cutover",
     until: "land",
     tests: (until) => upgrade("6a219312", "cutover", until),
+    downloads: true,
   },
   {
     name: "upgrade-1.3.0",
@@ -265,6 +266,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release 3e02aff0 has passed stage cutover",
     until: "land",
     tests: (until) => upgrade("3e02aff0", "cutover", until),
+    downloads: true,
   },
   {
     name: "upgrade-1.2.0",
@@ -272,6 +274,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release e9bc9a6d has passed stage cutover",
     until: "land",
     tests: (until) => upgrade("e9bc9a6d", "cutover", until),
+    downloads: true,
   },
   {
     name: "upgrade-1.1.0",
@@ -279,6 +282,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release c603e2e2 has passed stage cutover",
     until: "land",
     tests: (until) => upgrade("c603e2e2", "cutover", until),
+    downloads: true,
   },
   {
     name: "external-discard-writes",
@@ -313,6 +317,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     setUp: "release 193e37c has died after it copied the data",
     until: "cutover",
     tests: (until) => upgrade("193e37c", "copied", until),
+    downloads: true,
   },
   {
     name: "restore-file",
