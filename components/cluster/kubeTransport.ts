@@ -3,7 +3,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { forgetCredential, PluginError } from "./credentialPlugin";
 import { StringDecoder } from "node:string_decoder";
-import { ApiAgent } from "./link/apiAgent";
+import { ApiAgent, isReset } from "./link/apiAgent";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
 /**
@@ -160,7 +160,7 @@ export class KubeTransport {
     }
   }
 
-  private async open(call: ApiCall, onChunk: (chunk: Buffer) => boolean): Promise<void> {
+  private async open(call: ApiCall, onChunk: (chunk: Buffer) => boolean, mayRepeat = true): Promise<void> {
     if (this.closed) throw new KubeError(`${call.method} ${call.path}: the client is closed`, 0, "Timeout");
     // The API server's address may include a path prefix, for example behind Rancher.
     const url = new URL(this.server.replace(/\/$/, "") + call.path);
@@ -230,6 +230,7 @@ export class KubeTransport {
       if (this.proxied) {
         // Destroying a request that is still waiting for its connection emits no error, so reject explicitly.
         const end = (cause: Error) => {
+          mayRepeat = false;
           fail(cause);
           request.destroy();
         };
@@ -237,7 +238,13 @@ export class KubeTransport {
         request.once("close", () => this.proxyRequests.delete(end));
       }
       request.setTimeout(timeout, () => request.destroy(new Error("timed out")));
-      request.on("error", fail);
+      // Until a request has its connection, nothing of it has been sent, so even a write can be repeated.
+      request.once("socket", () => (mayRepeat = false));
+      request.on("error", (error) => {
+        if (mayRepeat && isReset(error)) resolve(this.open(call, onChunk, false));
+        else fail(error);
+        mayRepeat = false;
+      });
       request.end(payload);
     });
   }

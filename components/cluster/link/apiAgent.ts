@@ -57,6 +57,15 @@ class SpareConnections {
   }
 }
 
+/**
+ * Returns true for the error with which Node fails a request, before it sends anything, if the connection has unread
+ * bytes. A spare has some if its handshake or a session ticket has just arrived. That error discards all spares, so a
+ * second attempt gets a new connection. A connection that breaks later gives the same error.
+ */
+export function isReset(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException | undefined)?.code === "ECONNRESET";
+}
+
 /** The key is Node's name for a pool of connections, which includes the address and all TLS settings. */
 const pools = new Map<string, SpareConnections>();
 

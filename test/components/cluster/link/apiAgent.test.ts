@@ -15,19 +15,31 @@ const eventually = (what: string, isTrue: () => boolean) =>
   until(what, 20, () => Promise.resolve(isTrue() ? { value: true } : { seen: "not yet" }), 10);
 
 /**
- * Starts an API server behind a slow link, sends it one read, and waits until the spare connections are open.
+ * Starts a distant API server, sends it one read, and waits until the spare connections are open.
+ * @param slow with "handshakes", whatever the server writes later reaches the client's socket at once
  */
-async function distantServer() {
+async function distantServer(slow: "link" | "handshakes" = "link") {
   const certificates = new TestCertificates();
   const [opened, used]: [Socket[], Socket[]] = [[], []];
-  const server = createServer(certificates.signed("api", "IP:127.0.0.1"), (request, response) => {
+  const options = {
+    ...certificates.signed("api", "DNS:api.test"),
+    SNICallback: (_name: string, done: (error: null) => void) =>
+      void setTimeout(done, slow === "link" ? 0 : ROUND_TRIP_MS, null),
+  };
+  const server = createServer(options, (request, response) => {
     used.push(request.socket);
     response.end("{}");
   }).on("secureConnection", (socket) => opened.push(socket));
-  const port = await startSlowLink("127.0.0.1", await listen(server), ROUND_TRIP_MS);
+  const own = await listen(server);
+  const port = slow === "link" ? await startSlowLink("127.0.0.1", own, ROUND_TRIP_MS) : own;
   const clientOf = (ca: string) => {
     const config = new KubeConfig();
-    const cluster = { name: "c", server: `https://127.0.0.1:${port}`, skipTLSVerify: false };
+    const cluster = {
+      name: "c",
+      server: `https://127.0.0.1:${port}`,
+      tlsServerName: "api.test",
+      skipTLSVerify: false,
+    };
     config.loadFromClusterAndUser({ ...cluster, caData: btoa(ca) }, { name: "u" });
     const client = kubeClient(config);
     afterTests(() => client.close());
@@ -56,6 +68,29 @@ describe("the spare connections to an API server with high latency", () => {
       await kube.get("/later");
       assert.deepEqual(await kube.create("/one", {}), {});
     });
+
+  // A TLS handshake and its session tickets also leave unread bytes, but their moment cannot be chosen.
+  it("are replaced for a write if they have bytes that this process has not read yet", async () => {
+    const { kube, used, spares } = await distantServer("handshakes");
+    for (const spare of spares) spare.write("unread");
+    assert.deepEqual(await kube.create("/one", {}), {});
+    assert.equal(used.length, 2);
+  });
+
+  it("are replaced for a port-forward if they have bytes that this process has not read yet", async () => {
+    const { kube, spares } = await distantServer("handshakes");
+    for (const spare of spares) spare.write("unread");
+    await assert.rejects(openPodSocket(kube.config, "openbao", "openbao-0", 8200), {
+      message: /response: 200/,
+    });
+  });
+
+  it("do not cause a second attempt of a write that the server has received", async () => {
+    const { kube, used, spares } = await distantServer();
+    for (const spare of spares) spare.prependListener("data", () => (used.push(spare), spare.destroy()));
+    await assert.rejects(kube.create("/one", {}), { status: 0 });
+    assert.equal(new Set(used).size, 2);
+  });
 
   it("are not given to a client that trusts another CA", async () => {
     const { clientOf, used } = await distantServer();
