@@ -56,7 +56,7 @@ export async function rehearse(...args: string[]): Promise<RehearsedRun> {
 
 /** tsx keeps its cache in the temporary folder. With a new such folder, it would compile all sources again. */
 function shareCompiledSources(newTemp: string): void {
-  const cache = `tsx-${userInfo().uid}`;
+  const cache = `tsx-cache-${userInfo().uid}`;
   mkdirSync(join(tmpdir(), cache), { recursive: true });
   symlinkSync(join(tmpdir(), cache), join(newTemp, cache));
 }
