@@ -1,4 +1,6 @@
-import type { RequestOptions } from "node:https";
+import type { Agent, RequestOptions } from "node:https";
+import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
 import { impersonationHeaders } from "./impersonation";
 import * as library from "./kubernetesExports";
 import { readTrustedCertificates } from "./systemTrust";
@@ -52,17 +54,22 @@ export class KubeConfig extends library.KubeConfig {
    * applies to API requests and to port-forwards.
    */
   override async applyToHTTPSOptions(options: RequestOptions): Promise<void> {
-    const { server = "", proxyUrl = "", caData, caFile, skipTLSVerify } = this.getCurrentCluster() ?? {};
+    const {
+      server = "",
+      proxyUrl = "",
+      caData,
+      caFile,
+      skipTLSVerify,
+      tlsServerName = "",
+    } = this.getCurrentCluster() ?? {};
     const trusted = (): string[] => (this.trustedCertificates ??= readTrustedCertificates());
     if (/^https:/i.test(server) && !caData && !caFile && !skipTLSVerify) options.ca = trusted();
     await this.forOneRequest().applyToHTTPSOptions(options);
     // Trust the cluster's CA even if it is an intermediate CA.
     options.allowPartialTrustChain = true;
-    // The library's agent (hpagent) has separate options for the connection to the proxy itself.
-    if (/^https:/i.test(proxyUrl)) {
-      const ca = [...new Set([trusted(), options.ca ?? []].flat())];
-      Object.assign(options.agent ?? {}, { proxyRequestOptions: { ca, allowPartialTrustChain: true } });
-    }
+    if (isIP(tlsServerName) !== 0) expectAddress(options, tlsServerName);
+    if (/^https:/i.test(proxyUrl))
+      verifyProxy(options, new URL(proxyUrl), [...new Set([trusted(), options.ca ?? []].flat())]);
     const user = this.writtenUsers.get(this.getCurrentUser()?.name ?? "");
     options.headers = { ...options.headers, ...impersonationHeaders(user) };
   }
@@ -98,6 +105,27 @@ export class KubeConfig extends library.KubeConfig {
     });
     return config;
   }
+}
+
+/** Node refuses to send an IP address as the TLS server name. Like kubectl, this sends none, and checks the address. */
+function expectAddress(options: RequestOptions, address: string): void {
+  const check: RequestOptions = {
+    servername: "",
+    checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate),
+  };
+  // An agent's options take precedence over those of a request.
+  for (const target of [options, (options.agent as Agent).options]) Object.assign(target, check);
+}
+
+/** Sets the options of the library's agent (hpagent) for its TLS connection to the proxy itself. */
+function verifyProxy({ agent }: RequestOptions, proxy: URL, ca: readonly unknown[]): void {
+  const { protocol, port, username, password } = proxy;
+  const hostname = proxy.hostname.replace(/^\[|\]$/g, "");
+  Object.assign(agent ?? {}, {
+    // The agent sends this host name as the TLS server name, which must not be an IP address.
+    proxy: { protocol, port, username, password, hostname: isIP(hostname) === 0 ? hostname : "" },
+    proxyRequestOptions: { hostname, ca, allowPartialTrustChain: true },
+  });
 }
 
 export { Exec, PortForward } from "./kubernetesExports";
