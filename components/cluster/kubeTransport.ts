@@ -3,7 +3,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { forgetCredential, PluginError } from "./credentialPlugin";
 import { StringDecoder } from "node:string_decoder";
-import { ApiAgent, isReset } from "./link/apiAgent";
+import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent";
 
 const MAX_REPLY_BYTES = 64 * 1024 * 1024;
 /**
@@ -160,7 +160,7 @@ export class KubeTransport {
     }
   }
 
-  private async open(call: ApiCall, onChunk: (chunk: Buffer) => boolean, mayRepeat = true): Promise<void> {
+  private async open(call: ApiCall, onChunk: (chunk: Buffer) => boolean, attempt = 1): Promise<void> {
     if (this.closed) throw new KubeError(`${call.method} ${call.path}: the client is closed`, 0, "Timeout");
     // The API server's address may include a path prefix, for example behind Rancher.
     const url = new URL(this.server.replace(/\/$/, "") + call.path);
@@ -186,6 +186,7 @@ export class KubeTransport {
       headers["content-length"] = payload.length;
     }
     const label = `${call.method} ${call.path}`;
+    let mayRepeat = attempt < MAX_ATTEMPTS;
     await new Promise<void>((resolve, reject) => {
       const fail = (cause: Error) =>
         reject(
@@ -241,7 +242,7 @@ export class KubeTransport {
       // Until a request has its connection, nothing of it has been sent, so even a write can be repeated.
       request.once("socket", () => (mayRepeat = false));
       request.on("error", (error) => {
-        if (mayRepeat && isReset(error)) resolve(this.open(call, onChunk, false));
+        if (mayRepeat && isReset(error)) resolve(this.open(call, onChunk, attempt + 1));
         else fail(error);
         mayRepeat = false;
       });

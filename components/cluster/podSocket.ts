@@ -5,7 +5,7 @@ import { Duplex, PassThrough, Writable } from "node:stream";
 import * as tls from "node:tls";
 import { identityError } from "./certificateNames";
 import { docsPath } from "../config/commands";
-import { ApiAgent, isReset } from "./link/apiAgent";
+import { ApiAgent, isReset, MAX_ATTEMPTS } from "./link/apiAgent";
 
 /** The most requests that are sent to one pod at a time. Each needs a port-forward of its own. */
 export const MAX_PORT_FORWARDS = 64;
@@ -135,21 +135,15 @@ export async function openPodSocket(config: KubeConfig, namespace: string, pod: 
   const stream = new PodSocket();
   // The input stream stays empty. `_write` sends the WebSocket frames itself, so that it knows when each
   // frame has been sent.
-  const open = () =>
-    new PortForward(withApiAgent(config)).portForward(
-      namespace,
-      pod,
-      [port],
-      stream.fromPod,
-      stream.failures,
-      new PassThrough(),
-    );
-  // The library rejects with the WebSocket's error event, which contains the error.
-  const socket = await open().catch((event: { error?: unknown }) => {
-    if (isReset(event.error)) return open();
-    throw event;
-  });
-  stream.attach(socket as unknown as WebSocketLike);
+  const open = (attempt: number): Promise<unknown> =>
+    new PortForward(withApiAgent(config))
+      .portForward(namespace, pod, [port], stream.fromPod, stream.failures, new PassThrough())
+      // The library rejects with the WebSocket's error event, which contains the error.
+      .catch((event: { error?: unknown }) => {
+        if (attempt < MAX_ATTEMPTS && isReset(event.error)) return open(attempt + 1);
+        throw event;
+      });
+  stream.attach((await open(1)) as WebSocketLike);
   return stream;
 }
 

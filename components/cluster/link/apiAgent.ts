@@ -66,6 +66,9 @@ export function isReset(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | undefined)?.code === "ECONNRESET";
 }
 
+/** Through a proxy, the handshake of every new connection can cause that error, on a busy machine in a third of all attempts. */
+export const MAX_ATTEMPTS = 10;
+
 /** The key is Node's name for a pool of connections, which includes the address and all TLS settings. */
 const pools = new Map<string, SpareConnections>();
 

@@ -9,6 +9,7 @@ import type { TLSSocket } from "node:tls";
 import { kubeClient } from "../../../../components/cluster/kubeClient";
 import { KubeTransport } from "../../../../components/cluster/kubeTransport";
 import { KubeConfig } from "../../../../components/cluster/kubernetesLibrary";
+import { openPodSocket } from "../../../../components/cluster/podSocket";
 import { configOf, serverOf } from "../../../support/fakes/apiServer";
 import { TestCertificates } from "../../../support/fixtures/testCertificates";
 import { listen } from "../../../support/cleanUp";
@@ -98,6 +99,19 @@ describe("the Kubernetes client with a proxy-url in the kubeconfig (F11)", () =>
       writeFileSync(user.keyFile, key);
       assert.equal(await transport.send({ method: "GET", path: "/version" }), name);
     }
+  });
+
+  it("tries a write and a port-forward again if their first connections are reset before anything is sent", async () => {
+    const proxy = await proxyServer([]);
+    let resets = 0;
+    proxy.prependListener("connection", (socket) => void (resets-- > 0 && socket.resetAndDestroy()));
+    const config = through(await serverOf([Buffer.from("{}")]), `http://127.0.0.1:${portOf(proxy)}`);
+    resets = 5;
+    assert.equal(await new KubeTransport(config).send({ method: "POST", path: "/one", body: {} }), "{}");
+    resets = 5;
+    await assert.rejects(openPodSocket(config, "openbao", "openbao-0", 8200), { message: /response: 200/ });
+    resets = Infinity;
+    await assert.rejects(new KubeTransport(config).send({ method: "POST", path: "/two" }), { status: 0 });
   });
 
   it("fails a request at its timeout if the proxy hangs, and at once if the client is closed", async () => {
