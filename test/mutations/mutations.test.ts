@@ -100,7 +100,7 @@ describe("the tests catch a known bug when its guard is removed from the code:",
 
   /** @throws Error if the tests did not run. A file that does not load does not count as a failing test. */
   function run(test: string, grep: string): Report {
-    const mocha = join(PROJECT_ROOT, "node_modules/mocha/bin/_mocha");
+    const mocha = join(PROJECT_ROOT, "node_modules/mocha/bin/mocha.js");
     const load = ["--no-config", "--require", "./test/support/loadTypeScript.cjs"];
     const options = [...load, "--timeout", "60000", "--reporter", "json", "--grep", grep];
     const { stdout, stderr } = spawnSync(process.execPath, [mocha, ...options, test], {
