@@ -54,6 +54,8 @@ async function distantServer(slow: "link" | "handshakes" = "link") {
 describe("the spare connections to an API server with high latency", () => {
   it("are open before a write or a port-forward needs them, and each is used only once", async () => {
     const { kube, used, spares } = await distantServer();
+    // During this read, the spares receive their session tickets. A spare with an unread ticket would be replaced.
+    await kube.get("/second");
     await kube.create("/one", {});
     await kube.remove("/two");
     await assert.rejects(openPodSocket(kube.config, "openbao", "openbao-0", 8200));
