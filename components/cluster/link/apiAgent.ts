@@ -66,7 +66,10 @@ export function isReset(error: unknown): boolean {
   return (error as NodeJS.ErrnoException | undefined)?.code === "ECONNRESET";
 }
 
-/** Through a proxy, the handshake of every new connection can cause that error, on a busy machine in a third of all attempts. */
+/**
+ * The most attempts for a request that Node fails before sending it (see `isReset`). Through a proxy, the TLS handshake of
+ * each new connection can cause that failure, so a second attempt is not always enough.
+ */
 export const MAX_ATTEMPTS = 10;
 
 /** The key is Node's name for a pool of connections, which includes the address and all TLS settings. */
