@@ -1,8 +1,8 @@
 import type { Agent, RequestOptions } from "node:https";
 import { isIP } from "node:net";
-import { checkServerIdentity } from "node:tls";
 import { impersonationHeaders } from "./impersonation";
 import * as library from "./kubernetesExports";
+import { addressCheck, type ApiRequestOptions } from "./link/apiAgent";
 import { readTrustedCertificates } from "./systemTrust";
 
 /** The `cluster` section of a kubeconfig, exactly as it is in the file. */
@@ -107,14 +107,11 @@ export class KubeConfig extends library.KubeConfig {
   }
 }
 
-/** Node refuses to send an IP address as the TLS server name. Like kubectl, this sends none, and checks the address. */
-function expectAddress(options: RequestOptions, address: string): void {
-  const check: RequestOptions = {
-    servername: "",
-    checkServerIdentity: (_host, certificate) => checkServerIdentity(address, certificate),
-  };
-  // An agent's options take precedence over those of a request.
-  for (const target of [options, (options.agent as Agent).options]) Object.assign(target, check);
+/** Makes the library's agent, or an `ApiAgent` that replaces it, look for this IP address in the server's certificate. */
+function expectAddress(options: ApiRequestOptions, address: string): void {
+  Object.assign((options.agent as Agent).options, addressCheck(address));
+  options.servername = "";
+  options.expectedAddress = address;
 }
 
 /** Sets the options of the library's agent (hpagent) for its TLS connection to the proxy itself. */

@@ -67,19 +67,40 @@ export function isReset(error: unknown): boolean {
 }
 
 /**
- * The most attempts for a request that Node fails before sending it (see `isReset`). Through a proxy, the TLS handshake of
- * each new connection can cause that failure, so a second attempt is not always enough.
+ * The most attempts for a request that Node fails before sending it (see `isReset`), and for opening a port-forward. Through
+ * a proxy, the TLS handshake of each new connection can cause that failure, so a second attempt is not always enough.
  */
 export const MAX_ATTEMPTS = 10;
 
-/** The key is Node's name for a pool of connections, which includes the address and all TLS settings. */
+export interface ApiRequestOptions extends https.RequestOptions {
+  /**
+   * The IP address that the server's certificate must contain. A request cannot bring its own `checkServerIdentity`,
+   * because Node would then never reuse its connection.
+   */
+  expectedAddress?: string;
+}
+
+/** Node refuses to send an IP address as the TLS server name. Like kubectl, these options send none, and check the address. */
+export function addressCheck(address: string): tls.ConnectionOptions {
+  return {
+    servername: "",
+    checkServerIdentity: (_host, certificate) => tls.checkServerIdentity(address, certificate),
+  };
+}
+
+/** The key is the agent's name for a pool of connections, which includes the address and all TLS settings. */
 const pools = new Map<string, SpareConnections>();
 
 /** An agent for direct connections to the API server. All such agents of a process share their spare connections. */
 export class ApiAgent extends https.Agent {
-  override createConnection(options: https.RequestOptions): tls.TLSSocket {
+  override getName(options?: ApiRequestOptions): string {
+    return `${super.getName(options)}:${options?.expectedAddress ?? ""}`;
+  }
+
+  override createConnection(options: ApiRequestOptions): tls.TLSSocket {
     const name = this.getName(options);
-    const pool = pools.get(name) ?? new SpareConnections(options as tls.ConnectionOptions);
+    const check = options.expectedAddress === undefined ? {} : addressCheck(options.expectedAddress);
+    const pool = pools.get(name) ?? new SpareConnections({ ...(options as tls.ConnectionOptions), ...check });
     pools.set(name, pool);
     return pool.take();
   }
