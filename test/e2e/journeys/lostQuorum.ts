@@ -33,8 +33,8 @@ const WAIT_SECONDS = 300;
 const PAGE = "lost-quorum.md";
 const STATUS = "1. Prove that the other servers have no data";
 const UNSEAL = "5. Unseal, and check the voters";
-/** Lets the manual's `npx openbao-raft-migration` run this checkout. */
-const NPX = 'npx() { shift; node "$LAUNCH" "$@"; }';
+/** Lets the manual's `npx openbao-raft-migration` run this checkout. An older Node can lie beside kubectl on PATH. */
+const NPX = 'npx() { shift; "$NODE" "$LAUNCH" "$@"; }';
 
 export function lostQuorum(): void {
   const runDir = cacheDir("runs", `lost-quorum-${Date.now()}`);
@@ -45,7 +45,11 @@ export function lostQuorum(): void {
   let lastWrite: { readonly word: string };
 
   async function shell(script: string): Promise<string> {
-    const env = { ...process.env, LAUNCH: join(PROJECT_ROOT, "components/cli/launch.cjs") };
+    const env = {
+      ...process.env,
+      NODE: process.execPath,
+      LAUNCH: join(PROJECT_ROOT, "components/cli/launch.cjs"),
+    };
     const options = { cwd: project, env, timeout: 2 * WAIT_SECONDS * 1000 };
     return (await promisify(execFile)("sh", ["-c", `${NPX}\n${script}`], options)).stdout;
   }
@@ -76,7 +80,7 @@ export function lostQuorum(): void {
   /** Repeats `status` until its text matches, and returns the assignments of variables that it has printed. */
   function variablesOfStatus(text: RegExp): Promise<string> {
     return until<string>(`the status to match ${text.source}`, WAIT_SECONDS, async () => {
-      const screen = await shell(`${commandsOf(PAGE, STATUS)} true`);
+      const screen = await shell(`exec 2>&1\n${commandsOf(PAGE, STATUS)} true`);
       const value = screen.match(/^ {2}[A-Z]+=.*\n/gm)?.join("") ?? "";
       return text.test(screen.replace(/\s+/g, " ")) ? { value } : { seen: screen };
     });
