@@ -66,6 +66,7 @@ export async function observeFailure(
   let course: Course;
   let load: LoadLog;
   try {
+    if (failing !== undefined) await untilLeaderWasUsed(running.file);
     const members = await recover(cluster);
     const victim = failing ?? (await busiestFollower(cluster, members));
     if (failing !== undefined && nameOf(failing) !== nameOf(members.leader))
@@ -107,6 +108,14 @@ async function goClientsOf(
     newConnections: true,
   }));
   return frees === undefined ? connected : [...connected, ...connecting];
+}
+
+/** Waits until the client has an identity token and a ciphertext from this leader, which the next one must accept. */
+async function untilLeaderWasUsed(file: string): Promise<void> {
+  await waitFor("the client to get an identity token and a ciphertext from the leader", POD_SECONDS, () => {
+    const { identity = [], transit = [] } = readLoadLog(file);
+    return Promise.resolve(identity.length > 0 && transit.some(({ kind }) => kind === "encrypted"));
+  });
 }
 
 /** Waits until each client has had a write acknowledged since the undo, but at most until `seconds` after it. */
