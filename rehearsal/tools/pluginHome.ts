@@ -1,4 +1,5 @@
 import {
+  existsSync,
   lstatSync,
   mkdirSync,
   readFileSync,
@@ -61,7 +62,13 @@ export function arePluginsLinked(): boolean {
  * @throws when the CLI or the language host is not there yet.
  */
 export function pulumiEnv(): NodeJS.ProcessEnv {
-  const dirs = [toolPath("pulumi"), languageHost(), process.execPath].map(dirname);
+  const tools = [toolPath("pulumi"), languageHost()].map(dirname);
+  // A folder such as /usr/bin can contain both Pulumi and an older Node, so it must come after this Node's folder.
+  const dirs = [
+    ...tools.filter((dir) => !existsSync(join(dir, "node"))),
+    dirname(process.execPath),
+    ...tools,
+  ];
   return {
     PATH: [...new Set(dirs), process.env["PATH"] ?? ""].join(delimiter),
     ...noSignUpEnv(),

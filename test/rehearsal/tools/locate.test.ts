@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { chmodSync, copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { locate, partDir, pulumiHome, toolPath } from "../../../rehearsal/tools/locate";
+import { executablesOnPath, locate, partDir, pulumiHome, toolPath } from "../../../rehearsal/tools/locate";
+import { pulumiEnv } from "../../../rehearsal/tools/pluginHome";
 import { formatRows, toolRows } from "../../../rehearsal/tools/table";
 import { partOf, type ToolPart } from "../../../rehearsal/tools/toolList";
 import { keepEnvironment } from "../../support/keptEnvironment";
@@ -26,6 +27,15 @@ describe("the search for the rehearsal's tools", () => {
     chmodSync(path, 0o755);
     return path;
   }
+
+  it("gives Pulumi the Node that runs the rehearsal, although another Node lies beside Pulumi", () => {
+    const pulumi = fake(join(bin, "pulumi"), "v3.259.0");
+    fake(join(partDir(partOf("pulumi-language-nodejs")), "pulumi-language-nodejs"));
+    fake(join(bin, "node"), "v20.0.0");
+    process.env["PATH"] = pulumiEnv()["PATH"];
+    assert.equal(executablesOnPath("node")[0], process.execPath);
+    assert.ok(executablesOnPath("pulumi").includes(pulumi));
+  });
 
   it("prefers a suitable version on PATH to the one in the cache", () => {
     fake(join(partDir(partOf("helm")), "helm"));
