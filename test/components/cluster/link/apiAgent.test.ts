@@ -28,7 +28,8 @@ async function distantServer(slow: "link" | "handshakes" = "link") {
   };
   const server = createServer(options, (request, response) => {
     used.push(request.socket);
-    response.end("{}");
+    if (request.url?.startsWith("/unanswered")) request.socket.destroy();
+    else response.end("{}");
   }).on("secureConnection", (socket) => opened.push(socket));
   const own = await listen(server);
   const port = slow === "link" ? await startSlowLink("127.0.0.1", own, ROUND_TRIP_MS) : own;
@@ -89,9 +90,13 @@ describe("the spare connections to an API server with high latency", () => {
 
   it("do not cause a second attempt of a write that the server has received", async () => {
     const { kube, used, spares } = await distantServer();
-    for (const spare of spares) spare.prependListener("data", () => (used.push(spare), spare.destroy()));
-    await assert.rejects(kube.create("/one", {}), { status: 0 });
-    assert.equal(new Set(used).size, 2);
+    // During this read, the spares receive their session tickets, so that the write can use one of them.
+    await kube.get("/second");
+    await assert.rejects(kube.create("/unanswered", {}), { status: 0 });
+    assert.deepEqual(
+      used.slice(2).map((one) => spares.includes(one)),
+      [true],
+    );
   });
 
   it("are not given to a client that trusts another CA", async () => {
