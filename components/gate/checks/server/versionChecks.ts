@@ -1,5 +1,16 @@
-import { fail, notApplicable, pass, judgeObserved, judgeExisting, unclear, type Check } from "../check";
+import {
+  fail,
+  notApplicable,
+  pass,
+  judgeObserved,
+  judgeExisting,
+  unclear,
+  type Check,
+  type Judgement,
+} from "../check";
 import { tagOf, versionIn } from "../../../openbao/imageTag";
+import type { SealStatus } from "../../../openbao/openBaoStatus";
+import { sourceKind, takenVersions, versionFit } from "../../../openbao/sources";
 import { valueOr } from "../../read/observed";
 import {
   cutoverIsUnderWay,
@@ -16,8 +27,6 @@ import { askToSet } from "../../../config/remedy";
 import { applyValues, restartServer } from "../shared/remedyParts";
 import { isExact, plainVersion, versionNumbers } from "../../../text/version";
 import { VALUES } from "../../../chart/values";
-
-const VERSIONS = "2.4.x, 2.5.1 or later 2.5.x, or 2.6.x";
 
 /** Checks the server's config, its listener's TLS settings, and the OpenBao version. */
 export const versionChecks: readonly Check[] = [
@@ -125,7 +134,7 @@ export const versionChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I11", "I12"],
-      loss: "OpenBao 2.5.0 cannot unseal the store after the migration, and 2.7 no longer supports file storage",
+      loss: "the server may not open its store after the migration, as OpenBao 2.5.0 does not",
     },
     severity: "block",
     waivable: false,
@@ -133,31 +142,11 @@ export const versionChecks: readonly Check[] = [
     judge: (state, config) =>
       cutoverIsUnderWay(state)
         ? notApplicable("the cutover is in progress")
-        : withServer(state, VERSIONS, ({ version }) => {
-            const running = judgeVersion(version, VERSIONS);
-            if (running.verdict !== "pass") return running;
-            // Two more versions matter. With updateStrategy OnDelete, the pod template can have a different
-            // image than the running pod, and this program's Jobs use the template's image. The cutover
-            // applies the Helm values, so their image tag takes effect then.
-            const next = [
-              [tagOf(valueOr(state.statefulSet, undefined)?.image ?? ""), "image tag", "in the template"],
-              [tagOf(`x:${valuesTag(state) ?? ""}`), VALUES.imageTag, "in the values"],
-            ] as const;
-            const wrong = next.find(
-              ([tag]) => tag !== undefined && judgeVersion(tag, VERSIONS).verdict === "fail",
-            );
-            if (wrong === undefined) return running;
-            const [tag, what, where] = wrong;
-            return fail(`${what} ${tag} ${where}, running ${version}`, VERSIONS, [
-              "Do not restart the server with that image.",
-              ...pinVersion(config, state),
-            ]);
-          }),
-    remedy: (config, _now, state) => [
-      `Set ${VALUES.imageTag} to a supported version: ${VERSIONS}.`,
-      applyValues(config),
-      ...restartServer(config, state),
-    ],
+        : withServer(state, "a version that this program migrates", (seal) =>
+            judgeVersions(state, config, seal),
+          ),
+    remedy:
+      "Upgrade a version that is too old. Never downgrade OpenBao, because an older version may not open the store.",
   },
   // See OpenBao's notice that file storage is deprecated.
   {
@@ -237,11 +226,42 @@ export function valuesTag(state: ClusterState): string | undefined {
   return tag.text ?? tag.shown;
 }
 
-function judgeVersion(version: string, expected: string) {
-  const [major, minor, patch] = versionNumbers(version);
-  if (patch === undefined) return unclear(`version "${version}"`, expected);
-  const fits = major === 2 && (minor === 4 || (minor === 5 && patch >= 1) || minor === 6);
-  return fits ? pass(version, expected) : fail(version, expected);
+function judgeVersions(
+  state: ClusterState,
+  config: MigrationConfig,
+  { version, storageType }: SealStatus,
+): Judgement {
+  const kind = sourceKind(storageType);
+  if (kind === undefined) return notApplicable("check carry-fits-storage refuses this storage");
+  const expected = takenVersions(kind);
+  const fit = versionFit(kind, version);
+  if (fit === undefined) return unclear(`version "${version}"`, expected);
+  if (fit === "too-new")
+    return fail(
+      version,
+      expected,
+      "Change nothing, and do not downgrade OpenBao: an older version may not open the store. A later release of this program may migrate this version.",
+    );
+  if (fit !== "taken")
+    return fail(version, expected, [
+      `Upgrade OpenBao first. Set ${VALUES.imageTag} to your registry's tag for the newest release of ${kind.newest}.`,
+      applyValues(config),
+      ...restartServer(config, state),
+    ]);
+  // Two more versions matter. With updateStrategy OnDelete, the pod template can have a different
+  // image than the running pod, and this program's Jobs use the template's image. The cutover
+  // applies the Helm values, so their image tag takes effect then.
+  const next = [
+    [tagOf(valueOr(state.statefulSet, undefined)?.image ?? ""), "image tag", "in the template"],
+    [tagOf(`x:${valuesTag(state) ?? ""}`), VALUES.imageTag, "in the values"],
+  ] as const;
+  const wrong = next.find(([tag = ""]) => (versionFit(kind, tag) ?? "taken") !== "taken");
+  if (wrong === undefined) return pass(version, expected);
+  const [tag, what, where] = wrong;
+  return fail(`${what} ${tag} ${where}, running ${version}`, expected, [
+    "Do not restart the server with that image.",
+    ...pinVersion(config, state),
+  ]);
 }
 
 /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { versionChecks } from "../../../../../components/gate/checks/server/versionChecks";
+import { NONE, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import { askedSource, RAFT, withRaftValues } from "../../../../support/fixtures/externalFixture";
 import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import {
@@ -78,4 +79,35 @@ describe("gate check plaintext-listener (F61)", () => {
     assert.equal(await told(CERTIFICATE), "pass");
     assert.equal(await told(" tls_disable = 1\n", standaloneFixture()), "not-applicable");
   });
+});
+
+describe("gate check version-source (I11, I12)", () => {
+  async function judged(storage: "file" | "raft", version: string) {
+    const fixture = storage === "raft" ? soleRaftFixture() : standaloneFixture();
+    fixture.servers["openbao-0"]!.seal["version"] = version;
+    const config = configOf(storage === "raft" ? NONE : {});
+    return check("version-source").judge(await fixture.readState(config), config);
+  }
+
+  for (const [storage, versions] of [
+    ["file", ["2.4.0", "2.5.1", "2.6.6"]],
+    ["raft", ["2.4.0", "2.5.1", "2.6.6", "2.7.0", "2.7.4"]],
+  ] as const)
+    it(`accepts ${storage} storage on ${versions.join(", ")}`, async () => {
+      for (const version of versions) assert.equal((await judged(storage, version)).verdict, "pass", version);
+    });
+
+  for (const version of ["2.8.0", "2.10.1", "3.0.0"])
+    it(`refuses the unknown version ${version}, and advises neither another image nor a restart`, async () => {
+      const { verdict: said, remedy } = await judged("raft", version);
+      assert.equal(said, "fail");
+      assert.match(JSON.stringify(remedy), /Change nothing, and do not downgrade/);
+      assert.doesNotMatch(JSON.stringify(remedy), /image\.tag|delete/);
+    });
+
+  for (const version of ["2.3.2", "2.5.0"])
+    it(`advises an upgrade from ${version} to the newest version that has the storage`, async () => {
+      assert.match(JSON.stringify((await judged("file", version)).remedy), /Upgrade .* release of 2\.6/);
+      assert.match(JSON.stringify((await judged("raft", version)).remedy), /Upgrade .* release of 2\.7/);
+    });
 });
