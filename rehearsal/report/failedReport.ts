@@ -8,7 +8,7 @@ import { finalServers } from "../options/lastStage";
 import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { spellCount } from "../objects/names";
 import { partOf } from "../tools/toolList";
-import { commandPlugin } from "../tools/tools";
+import { commandPlugin, kubernetesPlugin } from "../tools/tools";
 import { measuresOf } from "./measures";
 import { standInsOf, type UsedParts } from "./standIns";
 import type { RunReport } from "./runReport";
@@ -138,6 +138,7 @@ export function runFacts(
     standIns: standInsOf({
       options,
       commandPlugin: commandPlugin(),
+      kubernetesPlugin: kubernetesPlugin(),
       ...who,
       ownChart: chart.standIn,
     }),

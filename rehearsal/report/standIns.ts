@@ -7,6 +7,8 @@ import { usesDelivery } from "../../components/config/deliveryConfig";
 export interface UsedParts {
   readonly options: Pick<RehearsalOptions, "delivery" | "flux" | "context">;
   readonly commandPlugin: CommandPlugin;
+  /** @default "real" */
+  readonly kubernetesPlugin?: "real" | "stand-in";
   /**
    * Whether the stand-in for helm-controller applied the chart. A user's own cluster may have the real
    * controller.
@@ -25,6 +27,7 @@ export interface UsedParts {
 export function standInsOf({
   options,
   commandPlugin,
+  kubernetesPlugin,
   helmController,
   argoCd,
   ownChart,
@@ -38,6 +41,9 @@ export function standInsOf({
     options.flux && controller ? " (from that folder: source-controller does not bring the chart)" : "";
   return [
     ...(commandPlugin === "real" ? [] : ["@pulumi/command plugin: rehearsal/standins/commandPlugin"]),
+    ...(kubernetesPlugin === "stand-in"
+      ? ["@pulumi/kubernetes plugin: rehearsal/tools/go/provider-kubernetes (an older release)"]
+      : []),
     ...(controller ? ["Flux helm-controller: rehearsal/standins/helmController"] : []),
     ...(argoCd === "stand-in" ? ["Argo CD: rehearsal/standins/argoCd"] : []),
     ...(argoCd === "real" ? ["definitions of Argo CD's resources: rehearsal/standins/argoCd"] : []),

@@ -6,7 +6,7 @@ import { noSignUpEnv } from "../../components/config/pulumiSignUp";
 import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { condaDir, executablesOnPath, locate } from "./locate";
-import { partOf, type ToolPart } from "./toolList";
+import { partOf, type PulumiPlugin, type ToolPart } from "./toolList";
 
 /** A method of downloading a tool on this machine. */
 export interface Download {
@@ -24,15 +24,16 @@ export function downloadOf(part: ToolPart): Download | undefined {
   const [micromamba] = executablesOnPath("micromamba");
   if (part.conda !== undefined && micromamba !== undefined)
     return { how: `${part.conda.version} from conda-forge`, run: () => installFromConda(micromamba, part) };
-  const pulumi = part.pluginFolder === undefined ? undefined : usersPulumi();
-  return pulumi === undefined
+  const { plugin } = part;
+  const pulumi = plugin && usersPulumi();
+  return plugin === undefined || pulumi === undefined
     ? undefined
-    : { how: `${part.version} by Pulumi`, run: () => installPlugin(pulumi, part) };
+    : { how: `${plugin.version} by Pulumi`, run: () => installPlugin(pulumi, plugin) };
 }
 
 /** Returns the arguments for the `pulumi` command that installs a plugin. */
-export function pluginArgs({ name, version }: ToolPart): string[] {
-  return ["plugin", "install", "resource", name.replace("provider-", ""), version];
+export function pluginArgs({ name, version }: PulumiPlugin): string[] {
+  return ["plugin", "install", "resource", name, version];
 }
 
 /**
@@ -47,9 +48,9 @@ function usersPulumi(): string | undefined {
 }
 
 /** Installs a plugin into the user's own Pulumi home, because the real migration needs the same plugins. */
-function installPlugin(command: string, part: ToolPart): Promise<void> {
+function installPlugin(command: string, plugin: PulumiPlugin): Promise<void> {
   const logFile = cacheDir("tools", "plugins.log");
-  return runLogged({ command, args: pluginArgs(part), env: { ...process.env, ...noSignUpEnv() }, logFile });
+  return runLogged({ command, args: pluginArgs(plugin), env: { ...process.env, ...noSignUpEnv() }, logFile });
 }
 
 /**

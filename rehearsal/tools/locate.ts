@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { cacheDir } from "./cache";
 import { isStaticBinary } from "./staticBinary";
-import { partOf, type ToolPart } from "./toolList";
+import { partOf, pluginFolder, type PulumiPlugin, type ToolPart } from "./toolList";
 import { versionIn } from "./versionFit";
 
 /** Describes where a tool was found. */
@@ -53,7 +53,7 @@ export function locate(part: ToolPart): Location {
   const key = [part.name, process.env["PATH"], process.env["PULUMI_HOME"], cacheDir()].join("\0");
   const known = remembered.get(key);
   if (known) return { found: known };
-  const own = part.pluginFolder ? inUserPlugins(part, part.pluginFolder) : onPath(part);
+  const own = part.plugin ? inUserPlugins(part, part.plugin) : onPath(part);
   const found = own.found ?? inCache(part);
   if (found) remembered.set(key, found);
   return { found, unfit: own.unfit };
@@ -102,12 +102,12 @@ function besideDirs(binary: string): string[] {
   return path && found.from === "PATH" ? [dirname(path), dirname(realpathSync(path))] : [];
 }
 
-function inUserPlugins(part: ToolPart, folder: string): Location {
+function inUserPlugins(part: ToolPart, plugin: PulumiPlugin): Location {
   const homes = [process.env["PULUMI_HOME"], join(homedir(), ".pulumi")];
   for (const home of homes) {
     if (!home || home === pulumiHome()) continue;
-    const location = inFolder(part, join(home, "plugins", folder), "user's plugins");
-    if (location.found) return location;
+    const { found } = inFolder(part, join(home, pluginFolder(plugin)), "user's plugins");
+    if (found) return { found: { ...found, version: plugin.version } };
   }
   return {};
 }
@@ -115,8 +115,8 @@ function inUserPlugins(part: ToolPart, folder: string): Location {
 function inCache(part: ToolPart): Found | undefined {
   if (part.source.kind === "debian") return undefined;
   if (part.source.kind === "go") return inFolder(part, partDir(part), "cache").found ?? fromConda(part);
-  if (part.pluginFolder === undefined) return fromConda(part);
-  return inFolder(part, join(pulumiHome(), "plugins", part.pluginFolder), "pulumi-home").found;
+  if (part.plugin === undefined) return fromConda(part);
+  return inFolder(part, join(pulumiHome(), pluginFolder(part.plugin)), "pulumi-home").found;
 }
 
 function fromConda(part: ToolPart): Found | undefined {

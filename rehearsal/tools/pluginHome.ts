@@ -14,7 +14,7 @@ import { noSignUpEnv } from "../../components/config/pulumiSignUp";
 import { installStandIn, STAND_IN_MARK, isStandInInstalled } from "./commandStandIn";
 import { installHostLauncher, isHostLauncherCurrent, languageHost } from "./hostLauncher";
 import { locate, pulumiHome, toolPath } from "./locate";
-import { partOf, type ToolPart } from "./toolList";
+import { partOf, pluginFolder, type ToolPart } from "./toolList";
 
 /** Which implementation of the command plugin is installed in the project's Pulumi home. */
 export type CommandPlugin = "real" | "stand-in" | "missing";
@@ -24,8 +24,7 @@ export type CommandPlugin = "real" | "stand-in" | "missing";
  * command plugin, its stand-in is installed, replacing any stand-in that was built from other sources.
  */
 export function linkPlugins(): void {
-  const kubernetes = partOf("pulumi-resource-kubernetes");
-  link(toolPath("pulumi-resource-kubernetes"), pluginPath(kubernetes));
+  linkKubernetesPlugin();
   installHostLauncher();
   const command = partOf("pulumi-resource-command");
   const { found } = locate(command);
@@ -33,6 +32,20 @@ export function linkPlugins(): void {
   if (real) link(real, pluginPath(command));
   else if (commandPlugin() !== "real" && !isStandInInstalled(pluginPath(command)))
     installStandIn(pluginPath(command));
+}
+
+/**
+ * Links the Kubernetes plugin into the project's Pulumi home.
+ * @param version the version that a program asks for, if that is not today's
+ */
+export function linkKubernetesPlugin(version?: string): void {
+  const binary = "pulumi-resource-kubernetes";
+  link(toolPath(binary), pluginPath(partOf(binary), version));
+}
+
+/** Reports whether the Kubernetes plugin is the one that Pulumi has downloaded, or the older release that is built here. */
+export function kubernetesPlugin(): "real" | "stand-in" {
+  return locate(partOf("pulumi-resource-kubernetes")).found?.from === "cache" ? "stand-in" : "real";
 }
 
 /** Reports whether the project's Pulumi home contains the real command plugin, the stand-in, or neither. */
@@ -82,8 +95,10 @@ export function pulumiEnv(): NodeJS.ProcessEnv {
   };
 }
 
-function pluginPath(part: ToolPart): string {
-  return join(pulumiHome(), "plugins", part.pluginFolder ?? "", part.binaries[0] ?? "");
+function pluginPath({ name, plugin, binaries }: ToolPart, version?: string): string {
+  if (plugin === undefined) throw new Error(`${name} is not a Pulumi plugin; this is a bug`);
+  const folder = pluginFolder({ ...plugin, version: version ?? plugin.version });
+  return join(pulumiHome(), folder, binaries[0] ?? "");
 }
 
 function link(target: string, path: string): void {

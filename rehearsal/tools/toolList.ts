@@ -27,6 +27,12 @@ export interface StandInSource {
   readonly kind: "stand-in";
 }
 
+/** A resource plugin of Pulumi, in the version that the npm package of the same name asks for. */
+export interface PulumiPlugin {
+  readonly name: string;
+  readonly version: string;
+}
+
 /** Describes one tool that the rehearsal needs, and how it can be obtained. */
 export interface ToolPart {
   readonly name: string;
@@ -58,11 +64,8 @@ export interface ToolPart {
    * folder as that binary, and only if that binary's version is accepted.
    */
   readonly besideBinary?: string;
-  /**
-   * For a Pulumi plugin, the name of its folder in the user's Pulumi plugins. That folder is searched instead
-   * of PATH.
-   */
-  readonly pluginFolder?: string;
+  /** The Pulumi plugin that this tool provides. Its folder in the user's Pulumi home is searched instead of PATH. */
+  readonly plugin?: PulumiPlugin;
   /** Whether the binary must be statically linked, because it is copied into container images. */
   readonly staticOnly?: boolean;
   /** The build time in seconds on two cores, assuming that the tools earlier in the list have been built. */
@@ -77,6 +80,12 @@ const kubernetesVersion =
 const kubeBinaries = ["kube-apiserver", "kubelet", "kube-controller-manager", "kube-scheduler", "kube-proxy"];
 const pulumiVersionFlag = "-X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version";
 const kubernetesProvider = "github.com/pulumi/pulumi-kubernetes/provider/v4";
+const kubernetesPlugin: PulumiPlugin = { name: "kubernetes", version: "4.34.2" };
+/**
+ * The Go module proxy has no provider newer than 4.25.0, so that release stands in for a plugin that cannot be
+ * downloaded. Pulumi warns about a plugin that reports an older version than the one it has asked for.
+ */
+const kubernetesStandInVersion = `${kubernetesPlugin.version}+built-from-4.25.0`;
 
 /**
  * The tools that are built from Go modules, in build order. The modules pin the same versions of their shared
@@ -159,15 +168,15 @@ const goParts: readonly ToolPart[] = [
   },
   {
     name: "provider-kubernetes",
-    version: "4.25.0",
+    version: kubernetesStandInVersion,
     buildSeconds: 40,
     binaries: ["pulumi-resource-kubernetes"],
     source: {
-      ...go("provider-kubernetes", ["."], ""),
+      ...go("provider-kubernetes", ["."], `-X main.version=${kubernetesStandInVersion}`),
       besideMain: { module: kubernetesProvider, path: "cmd/pulumi-resource-kubernetes/schema.json" },
     },
-    fit: exactly("4.25.0"),
-    pluginFolder: "resource-kubernetes-v4.25.0",
+    fit: exactly(kubernetesPlugin.version),
+    plugin: kubernetesPlugin,
   },
   {
     name: "kubectl",
@@ -285,7 +294,7 @@ export const toolList: readonly ToolPart[] = [
     binaries: ["pulumi-resource-command"],
     source: { kind: "stand-in" },
     fit: exactly("1.2.1"),
-    pluginFolder: "resource-command-v1.2.1",
+    plugin: { name: "command", version: "1.2.1" },
   },
 ];
 
@@ -314,6 +323,11 @@ export function partOf(binary: string): ToolPart {
   const part = toolList.find((candidate) => candidate.binaries.includes(binary));
   if (!part) throw new Error(`"${binary}" is not listed in toolList.ts. This is a bug: add it there.`);
   return part;
+}
+
+/** Returns the plugin's folder, relative to a Pulumi home. */
+export function pluginFolder({ name, version }: PulumiPlugin): string {
+  return `plugins/resource-${name}-v${version}`;
 }
 
 function go(module: string, packages: readonly string[], ldflags: string): GoSource {

@@ -14,7 +14,7 @@ import { partOf, toolList, type DebianSource, type GoSource, type ToolPart } fro
 import { amount } from "../../components/text/text";
 
 export { pulumiHome, toolPath } from "./locate";
-export { commandPlugin, pulumiEnv } from "./pluginHome";
+export { commandPlugin, kubernetesPlugin, pulumiEnv } from "./pluginHome";
 export { clientBinaries, fluxBinaries } from "./toolList";
 
 /** Reports tools that are missing and cannot be installed or built on this machine. */
@@ -47,7 +47,7 @@ export interface MissingItem {
  */
 export async function ensureTools(log: (line: string) => void, names?: readonly string[]): Promise<void> {
   const parts = wantedParts(names);
-  const wantsPlugins = parts.some((part) => part.pluginFolder);
+  const wantsPlugins = parts.some((part) => part.plugin);
   const wantsDownload = parts.some((part) => part.conda && !locate(part).found && downloadOf(part));
   const isReady = missingParts(parts).length === 0 && (!wantsPlugins || arePluginsLinked());
   if (isReady && !wantsDownload && !hasLeftoverPolicy()) return;
@@ -79,7 +79,7 @@ export function lackingTools(names?: readonly string[]): MissingItem[] {
   const lacks = parts.filter((part) => downloadOf(part) === undefined);
   // If Pulumi itself is missing, do not list its language host and plugins. Pulumi includes the language host
   // and can install the plugins.
-  const own = lacks.filter((part) => !needsPulumi || (part.besideBinary ?? part.pluginFolder) === undefined);
+  const own = lacks.filter((part) => !needsPulumi || (part.besideBinary ?? part.plugin) === undefined);
   return own.length === 0 ? [] : unobtainableTools(own, findObstacles());
 }
 
@@ -93,8 +93,8 @@ export function unobtainableTools(parts: readonly ToolPart[], found: Obstacles):
     if (why === undefined) return [];
     const { unfit } = locate(part);
     const seen = unfit === undefined ? "" : `; found ${unfit.path}, but ${unfit.why}`;
-    const command = part.pluginFolder
-      ? ["pulumi", ...pluginArgs(part)].join(" ")
+    const command = part.plugin
+      ? ["pulumi", ...pluginArgs(part.plugin)].join(" ")
       : installCommand(part.besideBinary ?? part.binaries[0] ?? "");
     const how = part.source.kind === "debian" ? `package ${part.source.package}` : part.binaries.join(", ");
     const what = `${part.name} ${part.fit.text}${command === undefined ? ` (${how}): ${why}` : seen}`;

@@ -1,7 +1,7 @@
 // A migration on the throw-away cluster that a released version of the program runs.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FAILPOINT } from "../../components/cluster/failpoint";
 import { currentEntries, readJournal } from "../../components/cluster/journal";
@@ -22,6 +22,7 @@ import {
 import { installCrds } from "../../rehearsal/standins/crds/installCrds";
 import { startHelmController } from "../../rehearsal/standins/helmController/start";
 import { cacheDir } from "../../rehearsal/tools/cache";
+import { linkKubernetesPlugin } from "../../rehearsal/tools/pluginHome";
 import { toolPath } from "../../rehearsal/tools/tools";
 import { CONTENT, POINTS, type Point } from "./record";
 
@@ -92,7 +93,7 @@ export class ReleasedMigration {
   }
 }
 
-/** Unpacks the files of a release, and installs the packages of its own lock file. */
+/** Unpacks the files of a release, and installs the packages of its own lock file and the plugin that they ask for. */
 function unpackRelease(commit: string, folder: string): string {
   mkdirSync(folder);
   const input = execFileSync("git", ["archive", commit], { cwd: PROJECT_ROOT, maxBuffer: 1 << 28 });
@@ -101,5 +102,7 @@ function unpackRelease(commit: string, folder: string): string {
     cwd: folder,
     timeout: 600_000,
   });
+  const { dependencies } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+  linkKubernetesPlugin(dependencies["@pulumi/kubernetes"]);
   return folder;
 }

@@ -13,8 +13,11 @@ export function clusterProvider({
   return new k8s.Provider("cluster", {
     // With an empty value, the plugin reads KUBECONFIG itself, as kubectl does. With any other value,
     // including the SDK's default, it leaves a copy of the kubeconfig, with the client's key, in the
-    // temporary folder on every run (observed with version 4.25.0).
+    // temporary folder on every run.
     kubeconfig: "",
+    // Our objects may exist before Pulumi creates them: a rollback leaves the network policies and the alerts in
+    // the cluster, and a new stack finds everything that the migration has created so far.
+    upsertExistingObjects: true,
     ...(context !== undefined && { context }),
     // The ConfigMaps that contain our Helm values must be updated in place, not replaced.
     ...(deliveryOf(name).patched === undefined && { enableConfigMapMutable: true }),

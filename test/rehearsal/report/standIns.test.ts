@@ -23,6 +23,15 @@ describe("the list of stand-ins in the rehearsal's report", () => {
     assert.deepEqual(used({}, true, false), ["Flux helm-controller", ...ofCluster]);
   });
 
+  it("names the Kubernetes plugin if an older release has stood in for it", () => {
+    const options = { delivery: "helm", flux: false, context: "own" } as const;
+    const parts = { options, commandPlugin: "real", helmController: false, ownChart: false } as const;
+    assert.match(
+      standInsOf({ ...parts, kubernetesPlugin: "stand-in" }).join(),
+      /^@pulumi\/kubernetes plugin.*older/,
+    );
+  });
+
   it("does not name helm-controller with delivery helm", () =>
     assert.deepEqual(used({ delivery: "helm" }), ["openbao chart", ...ofCluster]));
 

@@ -1,7 +1,13 @@
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandPlugin, ensureTools, lackingTools, toolPath } from "../../../rehearsal/tools/tools";
+import {
+  commandPlugin,
+  ensureTools,
+  kubernetesPlugin,
+  lackingTools,
+  toolPath,
+} from "../../../rehearsal/tools/tools";
 import { tempFolder } from "../../support/tempFolder";
 import { needs } from "../../support/needs";
 
@@ -79,15 +85,31 @@ describe("downloading the rehearsal's tools", () => {
     await ensureTools(log, PLUGINS);
     assert.match(
       calls("pulumi"),
-      /plugin install resource kubernetes 4\.25\.0\nplugin install resource command 1\.2\.1\n/,
+      /plugin install resource kubernetes 4\.34\.2\nplugin install resource command 1\.2\.1\n/,
     );
-    assert.equal(commandPlugin(), "real");
+    assert.deepEqual([kubernetesPlugin(), commandPlugin()], ["real", "real"]);
   });
+
+  needs("Linux").it(
+    "builds an older Kubernetes plugin if the download fails, and calls it a stand-in",
+    async () => {
+      program("pulumi", `[ "$1" = version ] && echo v3.259.0`);
+      const module = join(dir, "module", "cmd", "pulumi-resource-kubernetes");
+      mkdirSync(module, { recursive: true });
+      writeFileSync(join(module, "schema.json"), "{}");
+      program("go", `[ "$1" != mod ] || { echo '{"Dir": "${dir}/module"}'; exit; }\n${GO}`);
+      await ensureTools(log, PLUGINS);
+      assert.equal(kubernetesPlugin(), "stand-in");
+      assert.match(calls("go"), /-X main\.version=4\.34\.2\+built-from-4\.25\.0 /);
+      const plugins = join(dir, "cache/openbao-raft-migration/pulumi-home/plugins");
+      assert.ok(existsSync(join(plugins, "resource-kubernetes-v4.34.2/pulumi-resource-kubernetes")));
+    },
+  );
 
   it("fails with the command that installs a plugin, if Pulumi's automatic plugin installation is disabled", async () => {
     program("pulumi", PULUMI);
     process.env["PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION"] = "true";
-    await assert.rejects(ensureTools(log, PLUGINS), /pulumi plugin install resource kubernetes 4\.25\.0/);
+    await assert.rejects(ensureTools(log, PLUGINS), /pulumi plugin install resource kubernetes 4\.34\.2/);
     assert.doesNotMatch(calls("pulumi"), /install/);
   });
 

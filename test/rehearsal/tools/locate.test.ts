@@ -73,10 +73,11 @@ describe("the search for the rehearsal's tools", () => {
 
   it("accepts the user's Pulumi plugin only in the required version", () => {
     const name = "pulumi-resource-kubernetes";
-    fake(join(dir, ".pulumi", "plugins", "resource-kubernetes-v4.24.0", name));
+    fake(join(dir, ".pulumi", "plugins", "resource-kubernetes-v4.25.0", name));
     assert.equal(locate(partOf(name)).found, undefined);
-    const own = fake(join(dir, ".pulumi", "plugins", "resource-kubernetes-v4.25.0", name));
+    const own = fake(join(dir, ".pulumi", "plugins", "resource-kubernetes-v4.34.2", name));
     assert.equal(toolPath(name), own);
+    assert.equal(locate(partOf(name)).found?.version, "4.34.2");
   });
 
   it("still finds the user's Pulumi plugin if PULUMI_HOME points to the project's own Pulumi home", () => {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { dependencies } from "../../../package.json";
 import { unobtainableTools, missingToolsMessage } from "../../../rehearsal/tools/tools";
 import { clientBinaries, partOf, toolList } from "../../../rehearsal/tools/toolList";
 
@@ -28,7 +29,7 @@ describe("the list of tools that cannot be built or installed on a machine", () 
       lacks.filter(({ command }) => command === undefined),
       [],
     );
-    assert.match(missingToolsMessage(lacks), /^ +pulumi plugin install resource kubernetes 4\.25\.0$/m);
+    assert.match(missingToolsMessage(lacks), /^ +pulumi plugin install resource kubernetes 4\.34\.2$/m);
     assert.doesNotMatch(missingToolsMessage(lacks), /Linux|--context/);
   });
 });
@@ -37,5 +38,15 @@ describe("the Helm version that a rehearsal accepts", () => {
   it("is 3.17 or newer, including version 4", () => {
     const fits = ["3.16.4", "3.17.0", "4.2.0"].map((version) => partOf("helm").fit.accepts(version));
     assert.deepEqual(fits, [false, true, true]);
+  });
+});
+
+describe("the Pulumi plugins of a rehearsal", () => {
+  it("have the versions that the npm packages ask for", () => {
+    const plugins = toolList.flatMap(({ plugin }) =>
+      plugin ? [[`@pulumi/${plugin.name}`, plugin.version]] : [],
+    );
+    const { "@pulumi/pulumi": _sdk, ...providers } = dependencies;
+    assert.deepEqual(Object.fromEntries(plugins), providers);
   });
 });

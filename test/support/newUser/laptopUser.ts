@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { KubeConfig } from "../../../components/cluster/kubernetesLibrary";
 import { PROJECT_ROOT } from "../../../components/config/projectRoot";
 import { executablesOnPath } from "../../../rehearsal/tools/locate";
+import { partOf, pluginFolder } from "../../../rehearsal/tools/toolList";
 import { toolPath } from "../../../rehearsal/tools/tools";
 import { Outside } from "../../contract/outside";
 import { newestTools } from "./newestTools";
@@ -49,7 +50,7 @@ function installPackage(project: string): void {
 export function laptopUser(config: KubeConfig, task: "rehearses" | "migrates" = "rehearses"): User {
   const root = tempFolder("laptop");
   const [home, bin, project] = [join(root, "home"), join(root, "bin"), join(root, "project")];
-  const plugin = join(home, ".pulumi/plugins/resource-kubernetes-v4.25.0");
+  const plugin = join(home, ".pulumi", pluginFolder(partOf("pulumi-resource-kubernetes").plugin!));
   for (const folder of [bin, project, plugin, join(home, ".kube"), join(home, "tmp")])
     mkdirSync(folder, { recursive: true });
   writeFileSync(join(home, ".kube", "config"), config.exportConfig());

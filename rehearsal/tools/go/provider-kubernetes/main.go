@@ -11,6 +11,9 @@ import (
 //go:embed schema.json
 var schema []byte
 
+// The tools build adds the version of the plugin that this one stands in for.
+var version = "4.25.0"
+
 func main() {
-	provider.Serve("kubernetes", "4.25.0", schema, []byte("{}"))
+	provider.Serve("kubernetes", version, schema, []byte("{}"))
 }

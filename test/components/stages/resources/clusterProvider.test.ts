@@ -15,6 +15,12 @@ describe("the Kubernetes provider", () => {
     assert.equal(provider?.inputs["kubeconfig"], "");
   });
 
+  for (const delivery of ["flux", "helm", "argocd", "external"] as const)
+    it(`takes over objects that a rollback or another stack has left, with delivery ${delivery}`, async () => {
+      const [provider] = await recordResources(false, () => void clusterProvider({ delivery }));
+      assert.equal(provider?.inputs["upsertExistingObjects"], "true");
+    });
+
   it("uses the configured context, and updates ConfigMaps in place with delivery helm", async () => {
     const make = () => void clusterProvider({ delivery: "helm", context: "prod" });
     const [provider] = await recordResources(false, make);
