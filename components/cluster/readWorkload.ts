@@ -14,6 +14,7 @@ import { readinessRejectsSealed } from "./readinessProbe";
 import { restartControllers } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
 import { isFromVaultChart, serverContainer, serverToken } from "./serverContainer";
+import { updateStrategyOf } from "./updateStrategy";
 
 export interface TolerationView {
   readonly key?: string;
@@ -159,7 +160,7 @@ export function statefulSetView(live: unknown): StatefulSetView {
     replicas: numberAt(spec, "replicas") ?? 1,
     readyReplicas: numberAt(object, "status", "readyReplicas") ?? 0,
     updateRevision: textAt(object, "status", "updateRevision") ?? "",
-    updateStrategy: textAt(spec, "updateStrategy", "type") ?? "RollingUpdate",
+    updateStrategy: updateStrategyOf({ spec }),
     restartControllers: restartControllers(object),
     isFromVaultChart: isFromVaultChart(pod),
     podManagementPolicy: textAt(spec, "podManagementPolicy") ?? "OrderedReady",

@@ -5,6 +5,7 @@ import type { RemedyPart } from "../../config/remedy";
 import { clean } from "../../text/text";
 import { hiddenTexts } from "./describeEdit";
 import { placeOf, type Edit } from "./edit";
+import { mayReplacePods } from "../../cluster/updateStrategy";
 
 const MAX_PATCH_LENGTH = 600;
 
@@ -15,7 +16,9 @@ export function howToUndo(edits: readonly Edit[]): RemedyPart[] {
     const target = [(object.kind ?? "").toLowerCase(), nameOf(object)];
     const patch = undoingPatch(edit, rejection.manifest);
     const restarts =
-      at(object, "spec", "updateStrategy", "type") === "RollingUpdate" ? " That restarts its pods." : "";
+      at(object, "spec", "updateStrategy") !== undefined && mayReplacePods(object)
+        ? " That restarts its pods."
+        : "";
     return patch === undefined
       ? [
           `To undo the edit, give ${clean(placeOf(edit))} the value from the release's manifest again, and remove what was put in its place.${restarts}`,

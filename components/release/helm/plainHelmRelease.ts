@@ -55,7 +55,7 @@ export function settleRelease(
           "Or undo them, by returning to the last deployed revision:",
           helm(["rollback", release, String(deployed.revision)]),
         ]),
-    "The server keeps running, unless its update strategy is RollingUpdate and its pod template changes.",
+    "The server keeps running, unless its pod template changes and its update strategy is not OnDelete.",
   ];
 }
 

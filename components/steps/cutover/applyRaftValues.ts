@@ -19,6 +19,7 @@ import { refuseLosingEdits } from "../editGuard";
 import { askForRaftValues } from "./awaitRaftValues";
 import { replicaValues } from "../../chart/modes";
 import type { RaftConfigFields } from "../../run/stepInput";
+import { mayReplacePods } from "../../cluster/updateStrategy";
 
 /**
  * Has the Helm values for Raft applied, with the settings that the store needs now.
@@ -71,6 +72,6 @@ export async function recordOldObjects(ctx: StepContext<"discardEdits">): Promis
 export function isGoingDown(ctx: StepContext, current: ServerState): boolean {
   const { statefulSet, pod0 } = current;
   if (!hasNodeId(statefulSet.spec?.template)) return false;
-  const isReplaced = statefulSet.spec?.updateStrategy?.type === "RollingUpdate" && !hasNodeId(pod0);
+  const isReplaced = mayReplacePods(statefulSet) && !hasNodeId(pod0);
   return isReplaced || isBlockedByGuard(ctx, current);
 }

@@ -6,6 +6,7 @@
 // every start on Raft fail until the data is copied. The next pod copies the data in an init container, and then
 // starts on Raft by itself. If the pod cannot have that container, and with the other migration methods, the
 // StatefulSet is scaled to 0 instead.
+import { stringify } from "yaml";
 import { copyStateOf } from "../../cluster/copyContainer";
 import { renewLogin } from "../../run/renewLogin";
 import { adviseOnTimeout } from "../../run/until";
@@ -31,6 +32,7 @@ import {
   type StepContext,
   type Facts,
   type Observation,
+  type Refusal,
   FORGET_STEPS,
 } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
@@ -48,6 +50,12 @@ import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stepTitle } from "../../run/stepTitles";
 import { replacePod, stopAllServers, stopPods } from "../../server/podControl";
 import type { NextPodFields, RaftConfigFields } from "../../run/stepInput";
+import { hasKnownStrategy, mayReplacePods, updateStrategyOf } from "../../cluster/updateStrategy";
+import { helmValues, VALUES } from "../../chart/values";
+import { snippetOf } from "../../config/remedy";
+import { deliveryOf } from "../../release/deliveryOf";
+import { ownValues } from "../../release/release";
+import { clean } from "../../text/text";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -107,6 +115,7 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
         }),
       };
     }
+    if (fromFileStorage && !hasKnownStrategy(current.statefulSet)) return unknownStrategy(ctx, current);
     const found = await Promise.all(neededToStop.map((step) => recordedDone(ctx, step)));
     if (found.includes(undefined)) {
       return {
@@ -143,8 +152,8 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
       return stopPods(ctx, await serverPods(ctx));
     }
     const { needsKeyHolders } = await runLastChecks(ctx, current);
-    // With RollingUpdate, applying the Helm values replaces the pod, and so begins the outage.
-    if (statefulSet.spec?.updateStrategy?.type === "RollingUpdate") {
+    // With RollingUpdate or Recreate, applying the Helm values replaces the pod, and so begins the outage.
+    if (mayReplacePods(statefulSet)) {
       await holdVolumes(ctx, "run");
       outlastLostConnection();
     }
@@ -172,6 +181,22 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
   next: (method) => outageSteps(method).map(({ script }) => loadStep(script)),
 };
 
+/** The step acts differently if the Helm values for Raft replace the pod, so it has to know whether they do. */
+function unknownStrategy({ input }: StepContext, { statefulSet, release }: ServerState): Refusal {
+  const values = ownValues(input, helmValues({ [VALUES.updateStrategyType]: "OnDelete" }));
+  const delivery = deliveryOf(input);
+  return {
+    state: "refuse",
+    hazard: "F91",
+    why: `the StatefulSet has updateStrategy ${clean(updateStrategyOf(statefulSet))}, and this program does not know whether the Helm values for Raft would restart the server. The server keeps running`,
+    remedy: [
+      "Add these Helm values, which are the chart's default:",
+      snippetOf(stringify(values)),
+      ...(delivery.howToAddValues?.(input, release, values) ?? [delivery.applyValues]),
+    ],
+  };
+}
+
 /**
  * Checks that the server can be stopped, and that it can be started and unsealed afterwards.
  * @returns whether the key holders will have to unseal the migrated data
@@ -195,13 +220,13 @@ async function runLastChecks(
     : undefined;
   await refuseObstacle(ctx);
   await refuseUnready(ctx, current.pod0?.spec?.nodeName);
-  // The next pod must be proven able to start before the Helm values are applied, because with updateStrategy
-  // RollingUpdate applying them already replaces the pod.
+  // The next pod must be proven able to start before the Helm values are applied, because with some update
+  // strategies applying them already replaces the pod.
   if (isUp) {
     await proveSoleSuccessor(ctx, "cutover");
     // That proof can take minutes. In all other cases, the login is renewed again after the Helm values are applied.
-    const isRolling = current.statefulSet.spec?.updateStrategy?.type === "RollingUpdate";
-    if (!ctx.input.method.fromFileStorage || isRolling) await renewLogin(ctx, () => staysAvailable(ctx));
+    if (!ctx.input.method.fromFileStorage || mayReplacePods(current.statefulSet))
+      await renewLogin(ctx, () => staysAvailable(ctx));
   }
   await refuseUnwatchedOutage(() => staysAvailable(ctx));
   return { needsKeyHolders: unsealMethod === "people" };

@@ -41,6 +41,7 @@ describe("the renewal of the Kubernetes login, which can take two minutes,", () 
 
   for (const [method, strategy] of [
     ["migrate", "RollingUpdate"],
+    ["migrate", "Recreate"],
     ["reseed", "OnDelete"],
   ] as const)
     it(`is repeated after the last checks of step stop, before it applies the Helm values or stops the server, with the data path ${method} and the update strategy ${strategy}`, async () => {

@@ -50,9 +50,9 @@ function upgradeFails(fixture: StepFixture, meanwhile = () => {}) {
 /**
  * Gives the StatefulSet a pod template for Raft, and the update strategy that replaces pods automatically.
  */
-function rolledOver(fixture: StepFixture) {
+function rolledOver(fixture: StepFixture, type = "RollingUpdate") {
   const containers = [{ name: "openbao", env: [{ name: "BAO_RAFT_NODE_ID" }] }];
-  const spec = { updateStrategy: { type: "RollingUpdate" }, template: { spec: { containers } } };
+  const spec = { updateStrategy: { type }, template: { spec: { containers } } };
   fixture.kube.patch(STATEFUL_SET, { spec });
 }
 
@@ -115,14 +115,22 @@ describe("the Helm values for Raft, which step stop applies while the old server
     assert.ok(!told(fixture).includes("scale to 0"));
   });
 
-  it("do not keep the step from scaling to 0 if Flux's upgrade failed but has already replaced the pod (hazard F54)", async () => {
+  it("are not applied with an update strategy that this program does not know (hazard F91)", async () => {
     const fixture = await fixtures["paused"]!(new StepFixture("stop"));
-    const context = obeyed(fixture);
-    upgradeFails(fixture, () => rolledOver(fixture));
-    await runPhases(stop, context);
-    assert.equal(told(fixture).at(-1), "scale to 0");
-    assert.match(fixture.said.join("\n"), /could not upgrade the release[^]*The server is down/);
+    fixture.kube.patch(STATEFUL_SET, { spec: { updateStrategy: { type: "InPlace" } } });
+    await assert.rejects(runPhases(stop, obeyed(fixture)), /updateStrategy InPlace.*\[F91\]/);
+    assert.deepEqual(told(fixture), []);
   });
+
+  for (const strategy of ["RollingUpdate", "Recreate"])
+    it(`do not keep the step from scaling to 0 if Flux's upgrade failed but ${strategy} has already replaced the pod (hazard F54)`, async () => {
+      const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+      const context = obeyed(fixture);
+      upgradeFails(fixture, () => rolledOver(fixture, strategy));
+      await runPhases(stop, context);
+      assert.equal(told(fixture).at(-1), "scale to 0");
+      assert.match(fixture.said.join("\n"), /could not upgrade the release[^]*The server is down/);
+    });
 
   it("are not applied again by step flip after a failed upgrade that has already changed the StatefulSet (hazard F54)", async () => {
     const fixture = await new StepFixture("flip").release(RAFT_VALUES, true).rendered("raft").carriedOver();
