@@ -239,6 +239,10 @@ const argoCdParts: readonly ToolPart[] = [
 const platformParts: readonly ToolPart[] = [
   condaOnly("talosctl", "1.12.6", "talosctl"),
   condaOnly("kyverno-cli", "1.17.1", "kyverno"),
+  {
+    ...condaOnly("helm-four", "4.2.0", "helm-four"),
+    conda: { package: "kubernetes-helm", version: "4.2.0", binary: "helm" },
+  },
 ];
 
 const debianParts: readonly ToolPart[] = [

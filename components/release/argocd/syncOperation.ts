@@ -8,6 +8,7 @@ import { mergedChanges } from "../values/mergeValues";
 import { hasSeveralSources, sourcesOf, type ServerApplication } from "./serverApplication";
 import type { SyncResource } from "./serverObjects";
 import { SERVICE_VALUES, serviceValuesIn, type ServiceValue } from "../values/serviceValues";
+import { helmText } from "../values/helmText";
 
 /** The name under which Argo CD shows this program's syncs. */
 export const INITIATOR = "openbao-raft-migration";
@@ -91,7 +92,7 @@ function withValues(
   const all = paths
     .map((path) => path.reduceRight((inner, key) => ({ [key]: inner }), values))
     .reduce(mergedChanges, inlineValues(source));
-  return { ...record(source), helm: { ...helm, values: JSON.stringify(all) } };
+  return { ...record(source), helm: { ...helm, values: helmText(all) } };
 }
 
 /** Returns the Service values that the Application sets itself, inline or as Helm parameters. */

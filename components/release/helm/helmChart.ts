@@ -5,6 +5,7 @@ import { record } from "../../openbao/openBaoStatus";
 import { listAt, textAt } from "../../cluster/fields";
 import type { HelmRecord } from "../record/helmRecord";
 import { renderingSubcharts } from "../record/manifestParts";
+import { helmText } from "../values/helmText";
 
 /**
  * Returns the names of a release's subcharts. Helm does not store subcharts in its release record, so a
@@ -38,17 +39,14 @@ export async function withChart<T>(
   }
 }
 
-/**
- * Returns the names and contents of the chart's files. Chart.yaml and values.yaml are written as JSON, which
- * is valid YAML.
- */
+/** Returns the names and contents of the chart's files. */
 function chartFiles(chart: Readonly<Record<string, unknown>>): [string, string | Buffer][] {
   const schema = chart["schema"];
   return [
     ...decodeFiles(chart["files"]),
     ...decodeFiles(chart["templates"]),
-    ["Chart.yaml", JSON.stringify(chart["metadata"] ?? {})],
-    ["values.yaml", JSON.stringify(chart["values"] ?? {})],
+    ["Chart.yaml", helmText(chart["metadata"] ?? {})],
+    ["values.yaml", helmText(chart["values"] ?? {})],
     ...(typeof schema === "string" && schema !== ""
       ? [["values.schema.json", Buffer.from(schema, "base64")] satisfies [string, Buffer]]
       : []),

@@ -1,6 +1,7 @@
 import { spawn } from "node:child_process";
 import { plainRelease } from "../record/helmName";
 import type { ReleaseName } from "../release";
+import { helmText } from "../values/helmText";
 
 /** The release and the cluster on which Helm runs. */
 export interface HelmTarget extends ReleaseName {
@@ -84,7 +85,7 @@ export function runHelm(
     child.stderr.on("data", (chunk: Buffer) => (error = (error + chunk.toString()).slice(-KEPT_ERROR)));
     // Ignore write errors: if Helm exits before it reads the values, its exit code explains why.
     child.stdin.on("error", () => undefined);
-    child.stdin.end(values === undefined ? "" : JSON.stringify(values));
+    child.stdin.end(values === undefined ? "" : helmText(values));
     child.once("error", (cause) => {
       clearTimeout(limit);
       clearTimeout(end);

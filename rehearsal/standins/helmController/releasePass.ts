@@ -247,7 +247,7 @@ export class Pass {
   private helm(action: "install" | "upgrade" | "rollback" | "uninstall", rollbackTo?: number) {
     const { spec } = this.release;
     const argv = helmArguments(action, this.release, this.chart.dir, rollbackTo);
-    const stdin = action === "install" || action === "upgrade" ? JSON.stringify(this.values) : "";
+    const stdin = action === "install" || action === "upgrade" ? `${JSON.stringify(this.values)}\n` : "";
     return this.tools.helm.run(argv, stdin, actionTimeoutMs(spec, spec[action]));
   }
 

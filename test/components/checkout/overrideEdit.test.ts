@@ -27,6 +27,10 @@ describe("the edit of a values file that Argo CD reads", () => {
     assert.equal(valuesFileEdit(edited, "values.yaml", either), edited);
   });
 
+  it("ends the file with a line break, without which Helm 4.0 to 4.2 may drop the last line", () => {
+    assert.match(valuesFileEdit("server: {}\nlast: line", "values.yaml", either), /last: line\n$/);
+  });
+
   it("writes at the top level if the file shows that the chart is a copy of OpenBao's", () => {
     assert.deepEqual(parse(valuesFileEdit("server: {}\n", "values.yaml", either)), values);
   });

@@ -43,7 +43,7 @@ describe("the Argo CD sync that applies this program's values", () => {
     const helm = { values: "a: 1", valuesObject: { b: 2 }, valueFiles: ["prod.yaml"] };
     assert.deepEqual(at(await syncFor({ spec: { source: { ...CHART, helm } } }), "source", "helm"), {
       valueFiles: ["prod.yaml"],
-      values: JSON.stringify({ b: 2, ...HA }),
+      values: `${JSON.stringify({ b: 2, ...HA })}\n`,
     });
   });
 
@@ -62,7 +62,10 @@ describe("the Argo CD sync that applies this program's values", () => {
       spec: { source: null, sources: [...others, CHART] },
       status: { sync: { revisions } },
     });
-    assert.deepEqual(at(sync, "sources"), [...others, { ...CHART, helm: { values: JSON.stringify(HA) } }]);
+    assert.deepEqual(at(sync, "sources"), [
+      ...others,
+      { ...CHART, helm: { values: `${JSON.stringify(HA)}\n` } },
+    ]);
     assert.deepEqual([at(sync, "revisions"), at(sync, "source")], [revisions, undefined]);
   });
 
