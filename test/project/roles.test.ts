@@ -59,6 +59,7 @@ async function usedByGate(): Promise<{ permission: string; place: Place }[]> {
   // The gate lists the monitors of OpenBao's namespace only if it may not list those of all namespaces.
   for (const plural of ["servicemonitors", "podmonitors"])
     fixture.kube.fail("get", `${MONITORING}/${plural}`, 403, "Forbidden");
+  fixture.patch(RELEASE, { status: { helmChart: "OCIRepository/openbao/openbao-openbao" } });
   await readClusterState(config, { ...fixture.access, kube });
   return [...used.values()];
 }

@@ -3,7 +3,7 @@ import { committedTexts } from "../../checkout/changeSet";
 import { findReaders } from "../../checkout/readers/findReaders";
 import { readReleaseDocument, type DescribedRelease } from "../../checkout/releaseDocument";
 import type { LiveInstallation } from "../../release/liveInstallation";
-import { at } from "../../cluster/fields";
+import { selectsChart } from "../../release/flux/fluxChart";
 import { helmReleaseOf } from "../../release/release";
 import { LandRefusal } from "../../run/landRefusal";
 import { filesContaining } from "./cloneSearch";
@@ -39,11 +39,10 @@ export async function findHelmReleaseFile(checkout: string, here: LiveInstallati
   return only;
 }
 
-/** A patch of the HelmRelease has the same kind and name, but as a rule it does not name the chart. */
+/** A patch of the HelmRelease has the same kind and name, so the chart tells them apart. */
 function definesRelease(file: string, text: string, release: DescribedRelease): boolean {
   try {
-    const { object } = readReleaseDocument(text, file, release);
-    return (at(object, "spec", "chart", "spec", "chart") ?? at(object, "spec", "chartRef")) !== undefined;
+    return selectsChart(readReleaseDocument(text, file, release).object);
   } catch (error) {
     if (error instanceof LandRefusal) return false;
     throw error;

@@ -10,11 +10,17 @@ export function describeRelease(of: ReleaseName): Command {
   return kubectl(["describe", "helmrelease", name], { namespace });
 }
 
+/** Lists the HelmReleases and the sources of their charts, each with the reason why it is not ready. */
+export const LIST_NEEDS: Command = kubectl(
+  ["get", "helmreleases.helm.toolkit.fluxcd.io,helmcharts.source.toolkit.fluxcd.io,ocirepositories"],
+  "all-namespaces",
+);
+
 export function whatFluxWaitsFor(of: ReleaseName): Remedy {
   return [
     "Find out what Flux is waiting for, and fix it. These commands show the HelmRelease, its dependencies and its chart:",
     describeRelease(of),
-    kubectl(["get", "helmreleases,helmcharts.source.toolkit.fluxcd.io"], "all-namespaces"),
+    LIST_NEEDS,
   ];
 }
 

@@ -57,6 +57,7 @@ export const fluxFacts: DeliveryFacts = {
   // account.
   reads: [
     ...kubePermissions("network", "get", "helmcharts", "source.toolkit.fluxcd.io"),
+    ...kubePermissions("network", "get", "ocirepositories", "source.toolkit.fluxcd.io"),
     ...kubePermissions("network", "create", "localsubjectaccessreviews", "authorization.k8s.io"),
   ],
   pauseWrite: (of) => ({

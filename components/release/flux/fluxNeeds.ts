@@ -1,6 +1,8 @@
 import { at, listAt, numberAt, textAt } from "../../cluster/fields";
 import { KubeError, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
+import { clean } from "../../text/text";
+import { chartSource } from "./fluxChart";
 import { findSource, type SourceRef } from "./fluxSources";
 import { releasesPath } from "./fluxFacts";
 import type { HelmRelease } from "./helmRelease";
@@ -12,9 +14,14 @@ import type { HelmRelease } from "./helmRelease";
 export interface FluxNeed {
   /** The object's kind and name, such as `HelmRelease flux-system/cert-manager`. */
   readonly object: string;
-  /** The object's readiness. "unseen" means that this user lacks the permission to read it. */
-  readonly state: "ready" | "missing" | "not ready" | "unseen";
+  /**
+   * The object's readiness. "unseen" means that this user lacks the permission to read it, and "unknown" that this
+   * program does not know its kind.
+   */
+  readonly state: "ready" | "missing" | "not ready" | "unseen" | "unknown";
 }
+
+const CHART_SOURCES = ["HelmChart", "OCIRepository", "ExternalArtifact"];
 
 /**
  * Returns every object that must be ready before Flux upgrades this HelmRelease, with its readiness judged by
@@ -34,13 +41,8 @@ export async function fluxNeeds(
       kube.find<KubeObject>(`${releasesPath(encodeURIComponent(where))}/${encodeURIComponent(name)}`);
     return readReadiness(`HelmRelease ${where}/${name}`, find, isReady);
   });
-  const chart = chartOf(release, namespace);
-  if (chart === undefined) return Promise.all(others);
-  const find = async () => (await findSource(kube, chart))?.object;
-  const source = readReadiness(`${chart.kind} ${chart.namespace}/${chart.name}`, find, (found) =>
-    hasArtifact(found, chart),
-  );
-  return Promise.all([...others, source]);
+  const source = chartSource(release, namespace);
+  return Promise.all(source === undefined ? others : [...others, chartNeed(kube, source)]);
 }
 
 /**
@@ -52,6 +54,15 @@ export function missingNeeds(needs: readonly FluxNeed[]): string | undefined {
   return blocking.length === 0
     ? undefined
     : blocking.map(({ object, state }) => `${object} is ${state}`).join(", ");
+}
+
+/** Says that the readiness of the chart's source is not known, or returns undefined if this program knows its kind. */
+export function unknownNeed(needs: readonly FluxNeed[]): string | undefined {
+  const need = needs.find(({ state }) => state === "unknown");
+  return (
+    need &&
+    `it is not known whether ${need.object} is ready, because this program does not know that kind of source`
+  );
 }
 
 async function readReadiness(
@@ -69,19 +80,13 @@ async function readReadiness(
   }
 }
 
-/**
- * Returns the source object that provides the chart: the object in `spec.chartRef`, or the HelmChart that
- * Flux creates from `spec.chart`.
- */
-function chartOf(release: HelmRelease, namespace: string): SourceRef | undefined {
-  const ref = at(release, "spec", "chartRef");
-  if (ref !== undefined) {
-    const [kind, name] = [textAt(ref, "kind"), textAt(ref, "name")];
-    if (kind === undefined || name === undefined) return undefined;
-    return { kind, namespace: textAt(ref, "namespace") ?? namespace, name };
-  }
-  const made = /^([^/]+)\/([^/]+)$/.exec(textAt(release, "status", "helmChart") ?? "");
-  return made === null ? undefined : { kind: "HelmChart", namespace: made[1]!, name: made[2]! };
+/** The rules of helm-controller for another kind of source are not known, so such a source is not judged. */
+async function chartNeed(kube: KubeReader, source: SourceRef | "unknown"): Promise<FluxNeed> {
+  if (source === "unknown") return { object: "the source of the chart", state: "unknown" };
+  const object = clean(`${source.kind} ${source.namespace}/${source.name}`);
+  if (!CHART_SOURCES.includes(source.kind)) return { object, state: "unknown" };
+  const find = async () => (await findSource(kube, source))?.object;
+  return readReadiness(object, find, (found) => hasArtifact(found, source));
 }
 
 function isReadyRelease(found: KubeObject): boolean {

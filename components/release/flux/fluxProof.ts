@@ -1,6 +1,6 @@
 import { KubeError } from "../../cluster/kubeClient";
 import { logProgress, Refused, type StepContext, type Obstacle } from "../../run/step";
-import { fluxNeeds, missingNeeds } from "./fluxNeeds";
+import { fluxNeeds, missingNeeds, unknownNeed } from "./fluxNeeds";
 import { requestNow } from "./fluxPause";
 import { helmReleaseOf } from "../release";
 import { releasePlace } from "./fluxFacts";
@@ -24,10 +24,14 @@ const STILL_RUNNING = "The server still runs. If it were stopped now, it would s
  * Describes the dependencies that keep Flux from upgrading the HelmRelease. Returns undefined if no readable
  * dependency blocks it.
  */
-export async function fluxObstacle({ kube, input }: StepContext): Promise<Obstacle | undefined> {
+export async function fluxObstacle(ctx: StepContext): Promise<Obstacle | undefined> {
+  const { kube, input } = ctx;
   const release = await kube.get<HelmRelease>(releasePath(input));
   const { namespace } = helmReleaseOf(input);
-  const missing = missingNeeds(await fluxNeeds(kube, release, namespace));
+  const needs = await fluxNeeds(kube, release, namespace);
+  const [missing, unknown] = [missingNeeds(needs), unknownNeed(needs)];
+  // The user has waived the check flux-needs, or this is a rollback, which an unknown source must not prevent.
+  if (unknown !== undefined) ctx.log(`Warning: ${unknown}`);
   if (missing === undefined) return undefined;
   return {
     why: `Flux would not upgrade the HelmRelease now: ${missing}. ${STILL_RUNNING}`,

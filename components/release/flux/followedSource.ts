@@ -108,7 +108,12 @@ export async function followedCommit(
   path: string,
 ): Promise<(FollowedCommit & { readonly suspended: boolean }) | undefined> {
   const ref = sourceOf(await ctx.kube.get<Kustomization>(path), namespaceOf(path));
-  if (ref === undefined) return undefined;
+  if (ref === undefined) {
+    ctx.log(
+      `${shortName(path)} has a kind of source that this program does not know, so its values cannot be checked until Flux applies them`,
+    );
+    return undefined;
+  }
   const source = await refreshSource(ctx, ref);
   const revision = source.status?.artifact?.revision ?? "no revision";
   const commit = commitOf(source, ref);

@@ -2,6 +2,7 @@ import { OUR_MANAGERS } from "../../cluster/fieldOwners";
 import { textAt } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { MergedValues, Release } from "../release";
+import { requestedChart } from "./fluxChart";
 
 /** The fields of a Flux HelmRelease that the steps use. */
 export interface HelmRelease extends KubeObject {
@@ -52,10 +53,7 @@ export function fluxRelease(helmRelease: HelmRelease): FluxRelease {
     name: metadata?.name ?? "",
     values: spec?.values ?? {},
     merged,
-    chart: {
-      name: textAt(spec, "chart", "spec", "chart") ?? textAt(spec, "chartRef", "name") ?? "",
-      version: textAt(spec, "chart", "spec", "version") ?? "",
-    },
+    chart: requestedChart(helmRelease),
     suspended: spec?.suspend === true,
     annotations: metadata?.annotations ?? {},
     hasRaftLayer: metadata?.managedFields?.some(({ manager }) => manager === OUR_MANAGERS.values) ?? false,

@@ -6,9 +6,11 @@ import {
   judgeObserved,
   judgeExisting,
   shortList,
+  unclear,
   type Check,
 } from "../../checks/check";
-import { missingNeeds } from "../../../release/flux/fluxNeeds";
+import { LIST_NEEDS } from "../../../release/flux/fluxCommands";
+import { missingNeeds, unknownNeed } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../checks/shared/withDelivery";
@@ -38,6 +40,13 @@ export const fluxUpgradeChecks: readonly Check[] = [
         if (needs === undefined) return notApplicable("Flux does not apply the release");
         const missing = missingNeeds(needs);
         if (missing !== undefined) return fail(missing, expected);
+        const unknown = unknownNeed(needs);
+        if (unknown !== undefined)
+          return unclear(
+            unknown,
+            expected,
+            "Make sure that Flux reports that source as ready, and then waive this check.",
+          );
         const named = needs.map(({ object, state: readiness }) =>
           readiness === "unseen"
             ? `${object} (you lack permission to read it, so the cutover checks it through Flux before it stops the server)`
@@ -48,10 +57,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
     }),
     remedy: [
       "Repair that object, or remove it from spec.dependsOn in Git. This shows why it is not ready:",
-      kubectl(
-        ["get", "helmreleases.helm.toolkit.fluxcd.io,helmcharts.source.toolkit.fluxcd.io"],
-        "all-namespaces",
-      ),
+      LIST_NEEDS,
     ],
   },
   // See fluxcd.io, HelmRelease, role-based access control; kubernetes.io, privilege escalation

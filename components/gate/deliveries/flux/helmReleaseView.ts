@@ -1,5 +1,6 @@
 import { installedName, installedBy, type InstalledName } from "../../../release/flux/installedName";
 import type { Release } from "../../../release/release";
+import { runningChart } from "../../../release/flux/fluxChart";
 import { helmReleaseIn, type HelmRelease } from "../../../release/flux/helmRelease";
 import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../../release/flux/fieldConflicts";
 import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
@@ -91,13 +92,4 @@ function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "re
       .filter(({ path }) => isWritten(path))
       .map(({ by, path }) => clean(`${by} at ${path.join(".")}`)),
   };
-}
-
-/**
- * Returns the newest deployed entry of the HelmRelease's history, or else its newest entry. After a failed
- * upgrade, an earlier revision is still the one that runs.
- */
-function runningChart(object: unknown): unknown {
-  const history = listAt(object, "status", "history");
-  return history.find((one) => textAt(one, "status") === "deployed") ?? history[0];
 }

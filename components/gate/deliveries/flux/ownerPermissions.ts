@@ -33,6 +33,7 @@ export const RESOURCE_SET_PERMISSIONS: readonly KubePermission[] = kubePermissio
 export const HOME_PERMISSIONS: readonly KubePermission[] = [
   ...fluxFacts.permissions,
   ...kubePermissions("network", "get", "helmcharts", "source.toolkit.fluxcd.io"),
+  ...kubePermissions("network", "get", "ocirepositories", "source.toolkit.fluxcd.io"),
   ...kubePermissions("network", "get list", "secrets"),
   ...kubePermissions("network", "get", "configmaps"),
 ];

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { stringify } from "yaml";
+import { parseDocument, stringify } from "yaml";
 import { askForCheckout, deriveGitConfig } from "../../../../components/cli/init/gitCheckout";
 import type { GitSource } from "../../../../components/cli/init/discover";
 import type { ServerApplication } from "../../../../components/release/argocd/serverApplication";
@@ -216,6 +216,13 @@ describe("the config key git that init proposes for Flux (F121)", () => {
       "apps/staging/second.yaml": copy.replace("namespace: openbao", "namespace: second"),
     };
     assert.equal((await propose(second)).files?.[0], BASE);
+  });
+
+  it("names a HelmRelease whose spec.chart has the kind OCIRepository", async () => {
+    const release = parseDocument(readFileSync(join(overlayRepository().checkout, BASE), "utf8"));
+    const spec = { url: "oci://registry.example/charts/openbao", ref: { tag: "0.29.6" } };
+    release.setIn(["spec", "chart"], { kind: "OCIRepository", spec });
+    assert.equal((await propose({ [BASE]: String(release) })).files?.[0], BASE);
   });
 
   it("is left out if the clone does not have the HelmRelease", async () => {

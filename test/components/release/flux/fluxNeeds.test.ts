@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readFluxAccount } from "../../../../components/gate/deliveries/flux/readFluxAccount";
-import { fluxNeeds, missingNeeds } from "../../../../components/release/flux/fluxNeeds";
+import { fluxNeeds, missingNeeds, unknownNeed } from "../../../../components/release/flux/fluxNeeds";
 import { FakeKube } from "../../../support/fakes/fakeKube";
 
 const DEPENDENCY = "/apis/helm.toolkit.fluxcd.io/v2/namespaces/openbao/helmreleases/storage";
@@ -47,6 +47,30 @@ describe("the check of the dependencies and the chart that Flux needs for an upg
     assert.equal(await state({ artifact: { revision: "0.29.2@sha256:ab" } }), "ready");
     assert.equal(await state({}), "not ready");
     assert.equal(await state({ artifact: {}, conditions: [condition("Stalled", "True")] }), "not ready");
+  });
+
+  it("reads the OCIRepository that Flux has created from spec.chart", async () => {
+    const release = { status: { helmChart: "OCIRepository/openbao/openbao-bao" } };
+    const kube = new FakeKube().put(
+      `${CHARTS}/ocirepositories/openbao-bao`,
+      object({ observedGeneration: 2 }),
+    );
+    assert.deepEqual(await of(kube, release), [
+      { object: "OCIRepository openbao/openbao-bao", state: "not ready" },
+    ]);
+  });
+
+  it("reports a source of any other kind or form as unknown, and not as missing", async () => {
+    for (const release of [
+      { status: { helmChart: "Bundle/openbao/bao" } },
+      { status: { helmChart: "v2/Bundle/openbao/bao" } },
+      { spec: { chartRef: { kind: "Bundle", name: "bao" } } },
+      { spec: { chartRef: { url: "oci://registry.example/bao" } } },
+    ]) {
+      const needs = await of(new FakeKube(), release);
+      assert.match(unknownNeed(needs) ?? "", /^it is not known whether/);
+      assert.equal(missingNeeds(needs), undefined);
+    }
   });
 });
 

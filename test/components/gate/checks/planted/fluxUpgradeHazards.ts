@@ -55,6 +55,21 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
     found: /^HelmChart flux-system\/openbao-openbao is not ready$/,
   },
   {
+    check: "flux-needs",
+    title: "that the OCIRepository which Flux creates from spec.chart is missing (F54)",
+    plant: (fixture) =>
+      fixture.patch(RELEASE, { status: { helmChart: "OCIRepository/openbao/openbao-openbao" } }),
+    found: /^OCIRepository openbao\/openbao-openbao is missing$/,
+    remedy: /ocirepositories/,
+  },
+  {
+    check: "flux-needs",
+    title: "that the kind of the chart's source is unknown (F54)",
+    plant: (fixture) => fixture.patch(RELEASE, { status: { helmChart: "Bundle/openbao/openbao-openbao" } }),
+    found: /not known whether Bundle openbao\/openbao-openbao is ready/,
+    remedy: /waive this check/,
+  },
+  {
     check: "flux-account",
     title: "that the HelmRelease's ServiceAccount may not create Roles (F59)",
     plant: (fixture) => {
