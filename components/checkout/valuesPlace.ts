@@ -4,6 +4,7 @@ import { VALUES } from "../chart/values";
 import type { ValuesOverride } from "../release/landing";
 import { LandRefusal } from "../run/landRefusal";
 import { readCommittedFile } from "./changeSet";
+import { matchingValuesFiles } from "./valuesGlob";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 
 /**
@@ -16,7 +17,9 @@ export async function withLikeliestPlace(
 ): Promise<ValuesOverride | undefined> {
   if (override?.valuesFiles === undefined) return override;
   const documents: unknown[] = [];
-  for (const file of override.valuesFiles) documents.push(...(await documentsIn(checkout, file)));
+  for (const entry of override.valuesFiles)
+    for (const file of await matchingValuesFiles(checkout, entry))
+      documents.push(...(await documentsIn(checkout, file)));
   const isUsed = (path: readonly string[]): boolean =>
     documents.some((values) => valueAt(values, [...path, VALUES.server]) !== undefined);
   const valuePaths = override.valuePaths.toSorted(

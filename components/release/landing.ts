@@ -83,7 +83,7 @@ export interface ValuesOverride {
   readonly values: Record<string, unknown>;
   /** The paths below which the chart may expect them, the likeliest first. An empty path is the top level. */
   readonly valuePaths: readonly (readonly string[])[];
-  /** The chart's values files in Git. Present only if there are several paths, between which they decide. */
+  /** The chart's values files in Git, or globs for them. Present only if there are several paths, between which they decide. */
   readonly valuesFiles?: readonly string[];
   /** The name of the Argo CD Application. */
   readonly application: string;
@@ -101,9 +101,18 @@ export interface ValuesSource {
   inlineValues(): Record<string, unknown>;
   /**
    * Lists the chart's values files that are in Git. A later one overrides an earlier one.
-   * @throws Error if a file outside Git could override them
+   * @throws Error if a file outside Git, or one whose path is not known, could override them
    */
-  files(): { readonly repoUrl: string; readonly path: string; readonly isOptional: boolean }[];
+  files(): ValuesFile[];
+}
+
+export interface ValuesFile {
+  readonly repoUrl: string;
+  /** The path from the top of the repository. It may be a glob. */
+  readonly path: string;
+  readonly isOptional: boolean;
+  /** True for the chart's own values.yaml, which Helm reads without being told to. */
+  readonly isDefault: boolean;
 }
 
 /**

@@ -2,9 +2,10 @@
 import { readCommittedFile } from "../../checkout/changeSet";
 import { git } from "../../checkout/git";
 import { applicationEdit, valuesFileEdit } from "../../checkout/overrideEdit";
+import { isValuesGlob, matchingValuesFiles } from "../../checkout/valuesGlob";
 import { plain, yamlFile } from "../../checkout/yamlFile";
 import { at, nameOf, textAt } from "../../cluster/fields";
-import type { ValuesSource } from "../../release/landing";
+import type { ValuesFile, ValuesSource } from "../../release/landing";
 import { raftLayer } from "../../release/values/raftLayer";
 import { LandRefusal } from "../../run/landRefusal";
 import { filesContaining } from "./cloneSearch";
@@ -39,13 +40,14 @@ async function findValuesFile(found: ValuesSource, checkout: string): Promise<st
   const remotes = (await git(checkout, "remote", "--verbose"))
     .split("\n")
     .map((line) => repositoryName(line.replace(/ \(\w+\).*$/, "")));
+  const isInClone = ({ repoUrl }: ValuesFile): boolean => remotes.includes(repositoryName(repoUrl));
   const present: string[] = [];
-  for (const { repoUrl, path, isOptional } of found.files().reverse()) {
-    const repository = repositoryName(repoUrl);
-    if (!remotes.includes(repository)) {
+  for (const file of (await expandGlobs(found.files(), checkout, isInClone)).reverse()) {
+    const { repoUrl, path, isOptional } = file;
+    if (!isInClone(file)) {
       if (isOptional) continue;
       throw new Error(
-        `Argo CD reads ${path} from the repository "${repository}", which is not a remote of this clone`,
+        `Argo CD reads ${path} from the repository "${repositoryName(repoUrl)}", which is not a remote of this clone`,
       );
     }
     const text = await readCommittedFile(checkout, "HEAD", path);
@@ -57,6 +59,28 @@ async function findValuesFile(found: ValuesSource, checkout: string): Promise<st
     present.push(path);
   }
   return sets(inline, VALUES.server) ? undefined : present[0];
+}
+
+/**
+ * Returns the files in the order in which Argo CD gives them to Helm. A file counts only at its first place, and a glob
+ * leaves out the files that have an entry of their own. A glob that matches nothing in the clone stays as it is.
+ */
+async function expandGlobs(
+  entries: readonly ValuesFile[],
+  checkout: string,
+  isInClone: (file: ValuesFile) => boolean,
+): Promise<ValuesFile[]> {
+  const isListed = (file: ValuesFile): boolean => isInClone(file) && !file.isDefault;
+  const named = new Set(entries.filter(isListed).map(({ path }) => path));
+  const files: ValuesFile[] = [];
+  for (const entry of entries) {
+    const isGlob = isListed(entry) && isValuesGlob(entry.path);
+    const matches = isGlob ? await matchingValuesFiles(checkout, entry.path) : [];
+    const paths = matches.length === 0 ? [entry.path] : matches.filter((path) => !named.has(path));
+    const earlier = new Set(isListed(entry) ? files.filter(isListed).map(({ path }) => path) : []);
+    files.push(...paths.filter((path) => !earlier.has(path)).map((path) => ({ ...entry, path })));
+  }
+  return files;
 }
 
 /** Only the last part of a URL is compared, because Argo CD often reaches a repository at another address than its user. */

@@ -31,6 +31,10 @@ describe("the place of the Helm values in an empty values file", () => {
     assert.deepEqual(await written(files), { openbao: values });
   });
 
+  it("is the top level if a file that a glob matches configures the server there", async () => {
+    assert.deepEqual(await written({ "envs/prod.yaml": "server: {}\n" }, ["../envs/*.yaml"]), values);
+  });
+
   it("is below the dependency's name if no file shows where the server is configured", async () => {
     assert.deepEqual(await written({}, ["https://example.test/values.yaml"]), { openbao: values });
   });

@@ -77,6 +77,42 @@ describe("the config key git that init derives for Argo CD", () => {
       { values: "b.yaml" },
     ],
     [
+      "the last match of a glob that configures the server",
+      withFiles(["$git/bao/*.yaml"]),
+      { "bao/b.yaml": SERVER, "bao/c.yaml": "ui: {}\n", "bao/deeper/d.yaml": SERVER },
+      { values: "bao/b.yaml" },
+    ],
+    [
+      "a file with an entry of its own, which a later glob does not read again",
+      withFiles(["$git/bao/b.yaml", "$git/bao/a.yaml", "$git/bao/*.yaml"]),
+      { "bao/b.yaml": SERVER },
+      { values: "bao/a.yaml" },
+    ],
+    [
+      "the match of a later glob that an earlier one has not read",
+      withFiles(["$git/bao/b*.yaml", "$git/bao/*.yaml"]),
+      { "bao/b.yaml": SERVER },
+      { values: "bao/a.yaml" },
+    ],
+    [
+      "the chart's values.yaml if a glob reads it again after another file",
+      deployedBy({ source: { repoURL, path: "bao", helm: { valueFiles: ["values*.yaml"] } } }),
+      { "bao/values.yaml": SERVER, "bao/values-prod.yaml": SERVER },
+      { values: "bao/values.yaml" },
+    ],
+    [
+      "the file before a glob that matches nothing, if Argo CD ignores missing files",
+      withFiles(["$git/bao/a.yaml", "$git/gone/*.yaml"], { ignoreMissingValueFiles: true }),
+      {},
+      { values: "bao/a.yaml" },
+    ],
+    [
+      "a file whose path has the Application's name as a variable",
+      deployedBy({ source: { repoURL, path: ".", helm: { valueFiles: ["$ARGOCD_APP_NAME/*.yaml"] } } }),
+      {},
+      { values: "bao/a.yaml" },
+    ],
+    [
       "the Application's manifest if its inline values override the file",
       INLINE,
       { "app.yml": MANIFEST },
@@ -100,6 +136,13 @@ describe("the config key git that init derives for Argo CD", () => {
       /"other", which is not a remote/,
     ],
     ["the clone lacks the values file", withFiles(["$git/gone.yaml"]), {}, /has no file gone\.yaml/],
+    ["a glob matches nothing", withFiles(["$git/gone/*.yaml"]), {}, /has no file gone\/\*\.yaml/],
+    [
+      "the path of a values file has an unknown variable",
+      withFiles(["$git/bao/a.yaml", "$git/${KUBE_VERSION}/*.yaml"], { ignoreMissingValueFiles: true }),
+      {},
+      /does not know the variable/,
+    ],
     ["the values file comes from a URL", withFiles(["https://git.example/values.yaml"]), {}, /from a URL/],
     [
       "SOPS has encrypted the values file",
