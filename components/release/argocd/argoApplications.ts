@@ -6,11 +6,15 @@ import { clean } from "../../text/text";
 import type { ReleaseName } from "../release";
 import { snippetOf, type Remedy } from "../../config/remedy";
 import { stringify } from "yaml";
+import { COMPARE_OPTIONS, mayDiffOnServer, usersCompareOptions } from "./compareOptions";
 
 export const ARGO = "/apis/argoproj.io/v1alpha1";
 export const APPLICATIONS = `${ARGO}/applications`;
 export const TRACKING = "argocd.argoproj.io/tracking-id";
 const SYNC_POLICY = /^[./]spec[./]syncPolicy(?:[./]automated)?$/;
+const OPTIONS_POINTER = `/metadata/annotations/${COMPARE_OPTIONS.replace("/", "~1")}`;
+/** Matches a JSON pointer or a jq path for all annotations, or for the one with the compare options. */
+const OPTIONS_PATH = /^[./]metadata[./]annotations(?:$|.*compare-options)/;
 
 /**
  * An ApplicationSet or parent Application that manages an Argo CD Application, and so could revert a change
@@ -23,9 +27,11 @@ export interface SyncOwner {
   readonly ignoresSyncPolicy: boolean;
   /** True if this owner leaves `automated.enabled: false` in place, because its manifest does not have that field. */
   readonly keepsDisabledSync: boolean;
+  /** True if the Application may use a server-side diff, and this owner would undo the annotation that switches it off. */
+  readonly restoresServerSideDiff: boolean;
   /** True if this owner has exactly the rule that `remedy` asks for. */
   readonly hasOurRule: boolean;
-  /** How to make it ignore the sync policy. */
+  /** How to make it ignore the sync policy, and that annotation if necessary. */
   readonly remedy: Remedy;
 }
 
@@ -155,54 +161,76 @@ async function ownerSet(kube: KubeReader, setName: string, application: KubeObje
     textAt(set, "spec", "syncPolicy", "applicationsSync") ?? "",
   );
   const name = clean(`ApplicationSet ${namespace}/${setName}`);
-  const rule = { name: nameOf(application), jsonPointers: ["/spec/syncPolicy"] };
+  const keepsOptions =
+    !updates ||
+    rules.some((one) => covers(one, application, OPTIONS_PATH)) ||
+    textsAt(set, "spec", "preservedFields", "annotations").includes(COMPARE_OPTIONS);
+  const restoresServerSideDiff = mayDiffOnServer(application) && !keepsOptions;
+  const [rule, widerRule] = ourRules({ name: nameOf(application) }, "/spec/syncPolicy");
   return {
     name,
-    ignoresSyncPolicy: rules.some((one) => coversSyncPolicy(one, application)) || !updates,
+    ignoresSyncPolicy: rules.some((one) => covers(one, application, SYNC_POLICY)) || !updates,
     keepsDisabledSync: false,
-    hasOurRule: rules.some((one) => isDeepStrictEqual(one, rule)),
-    remedy: addToManifest(name, { ignoreApplicationDifferences: [rule] }),
+    restoresServerSideDiff,
+    hasOurRule: rules.some((one) => isDeepStrictEqual(one, rule) || isDeepStrictEqual(one, widerRule)),
+    remedy: addToManifest(name, {
+      ignoreApplicationDifferences: [restoresServerSideDiff ? widerRule : rule],
+    }),
   };
 }
 
 function ownerApplication(parent: KubeObject, application: KubeObject): SyncOwner {
   const respect = "RespectIgnoreDifferences=true";
-  const ignores =
-    textsAt(parent, "spec", "syncPolicy", "syncOptions").includes(respect) &&
-    listAt(parent, "spec", "ignoreDifferences").some(
-      (one) =>
-        ["argoproj.io", "*"].includes(textAt(one, "group") ?? "") &&
-        ["Application", "*"].includes(textAt(one, "kind") ?? "") &&
-        coversSyncPolicy(one, application),
-    );
+  const syncOptions = textsAt(parent, "spec", "syncPolicy", "syncOptions");
+  const rules = listAt(parent, "spec", "ignoreDifferences").filter(
+    (one) =>
+      ["argoproj.io", "*"].includes(textAt(one, "group") ?? "") &&
+      ["Application", "*"].includes(textAt(one, "kind") ?? ""),
+  );
+  const ignores = syncOptions.includes(respect) && rules.some((one) => covers(one, application, SYNC_POLICY));
   const replaces = [
-    ...textsAt(parent, "spec", "syncPolicy", "syncOptions"),
+    ...syncOptions,
     application.metadata?.annotations?.["argocd.argoproj.io/sync-options"] ?? "",
   ].some((options) => options.includes("Replace=true"));
+  // A parent takes an added annotation for no difference, and undoes a changed one at once only with self-heal.
+  const restoresServerSideDiff =
+    mayDiffOnServer(application) &&
+    usersCompareOptions(application) !== "" &&
+    hasAutoSync(parent) &&
+    booleanAt(parent, "spec", "syncPolicy", "automated", "selfHeal") === true &&
+    !rules.some((one) => covers(one, application, OPTIONS_PATH));
   const name = describeApplication(parent);
-  const rule = {
-    group: "argoproj.io",
-    kind: "Application",
-    name: nameOf(application),
-    jsonPointers: ["/spec/syncPolicy/automated"],
-  };
+  const selector = { group: "argoproj.io", kind: "Application", name: nameOf(application) };
+  const [rule, widerRule] = ourRules(selector, "/spec/syncPolicy/automated");
   return {
     name,
     ignoresSyncPolicy: !hasAutoSync(parent) || ignores,
     keepsDisabledSync:
       !replaces && booleanAt(application, "spec", "syncPolicy", "automated", "enabled") !== true,
-    hasOurRule: listAt(parent, "spec", "ignoreDifferences").some((one) => isDeepStrictEqual(one, rule)),
-    remedy: addToManifest(name, { ignoreDifferences: [rule], syncPolicy: { syncOptions: [respect] } }),
+    restoresServerSideDiff,
+    hasOurRule: rules.some((one) => isDeepStrictEqual(one, rule) || isDeepStrictEqual(one, widerRule)),
+    remedy: addToManifest(name, {
+      ignoreDifferences: [restoresServerSideDiff ? widerRule : rule],
+      syncPolicy: { syncOptions: [respect] },
+    }),
   };
 }
 
-/** Returns true if an owner's rule for ignored differences covers the sync policy of this Application. */
-function coversSyncPolicy(rule: unknown, application: KubeObject): boolean {
+/** Returns the rule that ignores the sync policy, and the one that also ignores the compare options. */
+function ourRules(selector: object, policyPointer: string): [object, object] {
+  return [
+    { ...selector, jsonPointers: [policyPointer] },
+    { ...selector, jsonPointers: [policyPointer, OPTIONS_POINTER] },
+  ];
+}
+
+/** Returns true if an owner's rule for ignored differences covers this field of this Application. */
+function covers(rule: unknown, application: KubeObject, field: RegExp): boolean {
   const isNamed = ["name", "namespace"].every((key) =>
     [undefined, "", textAt(application, "metadata", key)].includes(textAt(rule, key)),
   );
   const paths = [...textsAt(rule, "jsonPointers"), ...textsAt(rule, "jqPathExpressions")];
-  return isNamed && paths.some((path) => SYNC_POLICY.test(path));
+  return isNamed && paths.some((path) => field.test(path));
 }
 
 function addToManifest(owner: string, spec: object): Remedy {

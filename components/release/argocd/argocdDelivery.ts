@@ -26,7 +26,7 @@ import { serverApplication } from "./serverApplication";
 import { objectsByWave, objectsToAdd, serverObjects, unsyncedObjects } from "./serverObjects";
 import { blockSyncs } from "./blockSyncs";
 import { whoSynced } from "./brokenPause";
-import { compareWithGit, PERMANENT_DIFF_ADVICE } from "./comparison";
+import { avoidWebhooks, compareWithGit, PERMANENT_DIFF_ADVICE, setServerSideDiff } from "./comparison";
 import { unblockPatch } from "./syncBlock";
 import { pinSources, syncWith, type Sync } from "./syncOperation";
 import { argocdLanding } from "./argocdLanding";
@@ -66,7 +66,9 @@ export const argocdDelivery: Delivery = {
       metadata: { annotations: { [SYNC_STATE]: null } },
       data: { [PIN_KEY]: null },
     });
-    await patchWhenIdle(ctx, await readApplication(ctx.kube, ctx.input), unblockPatch);
+    const application = await readApplication(ctx.kube, ctx.input);
+    await setServerSideDiff(ctx, application, "as the user has it");
+    await patchWhenIdle(ctx, application, unblockPatch);
     await resumeSync(ctx);
     await removePauseSecret(ctx);
   },
@@ -97,7 +99,10 @@ export const argocdDelivery: Delivery = {
 /** A refresh shows that Argo CD is running, and that it can render the chart. */
 async function obstacle(ctx: StepContext): Promise<Obstacle | undefined> {
   try {
-    const application = await refreshApplication(ctx, await readApplication(ctx.kube, ctx.input));
+    const found = await readApplication(ctx.kube, ctx.input);
+    // Before the pause, another kind of diff could start an automatic sync.
+    if ((await readPin(ctx.kube, ctx.input)) !== undefined) await avoidWebhooks(ctx, found);
+    const application = await refreshApplication(ctx, found);
     const error = applicationError(application);
     if (error === undefined) return undefined;
     return {
@@ -180,6 +185,7 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   // A rollback prunes the added objects later, when OpenBao is available again.
   const pruned = Object.keys(values).length === 0 ? pin.added : [];
   const syncs = objectsByWave(application, input, pruned).map((objects) => syncWith(pin, values, objects));
+  await avoidWebhooks(ctx, await waitForRunningSync(ctx, application));
   await runSyncs(ctx, application, syncs);
   await untilApplied(ctx, "Argo CD's changes to show in the cluster", missing);
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "done" } } });

@@ -1,33 +1,54 @@
-// With server-side apply, Argo CD predicts the result of a sync from its own copy of Kubernetes' types. If those are
-// older than the cluster, as with Argo CD 3.1 on Kubernetes 1.34, a StatefulSet stays OutOfSync after every sync. This
-// program then asks Argo CD for a server-side diff, in which the API server makes the prediction.
+// Chooses how Argo CD compares the live objects with Git.
+//
+// With server-side apply, Argo CD before 3.6 predicts the result of a sync from its own copy of Kubernetes' types. If
+// those are older than the cluster, as with Argo CD 3.1 on Kubernetes 1.34, a StatefulSet stays OutOfSync after every
+// sync. This program then asks Argo CD for a server-side diff, in which the API server makes the prediction.
 import { isDeepStrictEqual } from "node:util";
-import { at, listAt, textsAt } from "../../cluster/fields";
+import { at, listAt } from "../../cluster/fields";
 import type { KubeObject } from "../../cluster/kubeObject";
 import type { StepContext } from "../../run/step";
 import { refreshApplication, waitForRunningSync } from "./applicationRequests";
 import { applicationPath, applicationSetOf, type Server } from "./argoApplications";
+import {
+  COMPARE_OPTIONS,
+  diffPatch,
+  usersCompareOptions,
+  usesServerSideApply,
+  type ServerSideDiff,
+} from "./compareOptions";
 import { hasSeveralSources } from "./serverApplication";
 import { unsyncedObjects } from "./serverObjects";
-import { INITIATOR } from "./syncOperation";
-
-export const COMPARE_OPTIONS = "argocd.argoproj.io/compare-options";
-/** Argo CD ignores the second option. It marks the annotation as this program's, in case a killed run leaves it. */
-const SERVER_SIDE_DIFF = `ServerSideDiff=true,${INITIATOR}`;
 
 export const PERMANENT_DIFF_ADVICE = `If a difference remains after a sync, give the Application the annotation ${COMPARE_OPTIONS}: ServerSideDiff=true, or add the field to its ignoreDifferences.`;
 
 /** Has Argo CD compare the live objects with the newest revision, and returns the Application with the result. */
 export async function compareWithGit(ctx: StepContext, application: KubeObject): Promise<KubeObject> {
-  const annotate = (value: string | null): Promise<KubeObject> =>
-    ctx.kube.mergePatch(applicationPath(application), {
-      metadata: { annotations: { [COMPARE_OPTIONS]: value } },
-    });
-  const seen = await refreshApplication(ctx, await waitForRunningSync(ctx, application));
-  const isLeftOver = seen.metadata?.annotations?.[COMPARE_OPTIONS] === SERVER_SIDE_DIFF;
-  if (!isLeftOver && !needsServerSideDiff(seen, ctx.input)) return seen;
-  await annotate(SERVER_SIDE_DIFF);
-  return refreshApplication(ctx, seen).finally(() => annotate(null));
+  const idle = await waitForRunningSync(ctx, application);
+  const seen = await refreshApplication(ctx, await setServerSideDiff(ctx, idle, "as the user has it"));
+  if (!needsServerSideDiff(seen, ctx.input)) return seen;
+  const annotated = await setServerSideDiff(ctx, seen, true);
+  return refreshApplication(ctx, annotated).finally(() =>
+    setServerSideDiff(ctx, annotated, "as the user has it"),
+  );
+}
+
+/**
+ * Switches the server-side diff off until the next comparison with Git. Before each sync, that diff sends all objects
+ * of the Application through the admission webhooks, also those that the sync does not select. One webhook that needs
+ * OpenBao would then fail the sync that is to end the outage.
+ */
+export function avoidWebhooks(ctx: StepContext, application: KubeObject): Promise<KubeObject> {
+  return setServerSideDiff(ctx, application, false);
+}
+
+/** @param application as it was just read */
+export async function setServerSideDiff(
+  { kube }: StepContext,
+  application: KubeObject,
+  wanted: ServerSideDiff,
+): Promise<KubeObject> {
+  const patch = diffPatch(application, wanted);
+  return patch === undefined ? application : kube.mergePatch(applicationPath(application), patch);
 }
 
 /**
@@ -55,8 +76,8 @@ export function pendingObjects(application: KubeObject, server: Server): string[
 function needsServerSideDiff(application: KubeObject, server: Server): boolean {
   return (
     isDeepStrictEqual(unsyncedObjects(application, server, true), [`StatefulSet ${server.release}`]) &&
-    textsAt(application, "spec", "syncPolicy", "syncOptions").includes("ServerSideApply=true") &&
-    [undefined, SERVER_SIDE_DIFF].includes(application.metadata?.annotations?.[COMPARE_OPTIONS]) &&
+    usesServerSideApply(application) &&
+    usersCompareOptions(application) === "" &&
     applicationSetOf(application) === undefined
   );
 }

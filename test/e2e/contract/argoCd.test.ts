@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { at, textAt } from "../../../components/cluster/fields";
 import { kubeClient, loadKubeConfig, type KubeClient } from "../../../components/cluster/kubeClient";
+import { COMPARE_OPTIONS, diffPatch } from "../../../components/release/argocd/compareOptions";
 import {
   blockPatch,
   isBlocked,
@@ -41,6 +42,21 @@ const VARIANT = { delivery: "helm" } as const;
 /** No pod can be scheduled, and nothing is created outside the test's namespace. */
 const INERT = { nodeSelector: { contract: "none" }, authDelegator: { enabled: false } };
 const RAFT = { standalone: { enabled: false }, ha: { enabled: true, replicas: 2, raft: { enabled: true } } };
+const WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations";
+
+/** A webhook for the ServiceAccounts of this namespace, whose Service does not exist. */
+function brokenWebhook(namespace: string) {
+  const webhook = {
+    name: "needs-openbao.example.test",
+    clientConfig: { service: { namespace, name: "missing" } },
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": namespace } },
+    rules: [{ apiGroups: [""], apiVersions: ["v1"], operations: ["UPDATE"], resources: ["serviceaccounts"] }],
+    admissionReviewVersions: ["v1"],
+    sideEffects: "None",
+  };
+  const type = { apiVersion: "admissionregistration.k8s.io/v1", kind: "ValidatingWebhookConfiguration" };
+  return { ...type, metadata: { name: namespace }, webhooks: [webhook] };
+}
 
 for (const kind of ["stand-in", "real"] as const) {
   const lacks = [
@@ -217,6 +233,25 @@ for (const kind of ["stand-in", "real"] as const) {
       assert.equal(rejected.phase, "Failed");
       assert.match(rejected.message ?? "", /Forbidden/);
     });
+
+    if (kind === "real")
+      it("fails a sync because of the webhook of an object that it does not select, unless the migration switches the server-side diff off", async () => {
+        const annotate = (options: string | null) =>
+          kube.mergePatch(path, { metadata: { annotations: { [COMPARE_OPTIONS]: options } } });
+        await kube.create(WEBHOOKS, brokenWebhook(namespace));
+        try {
+          // Argo CD 3.6 needs no annotation for this, because the Application has ServerSideApply=true.
+          await annotate("ServerSideDiff=true");
+          await waitFor("the webhook to fail a sync", 60, async () =>
+            /failed calling webhook/.test((await sync({})).message ?? ""),
+          );
+          await kube.mergePatch(path, diffPatch(await kube.get(path), false)!);
+          assert.equal((await sync({})).phase, "Succeeded");
+        } finally {
+          await remove(WEBHOOKS, namespace);
+          await annotate(null);
+        }
+      });
 
     it("reports the objects as Synced once Git has the values, and leaves the StatefulSet unchanged when automatic sync is back on", async () => {
       await sync(RAFT);

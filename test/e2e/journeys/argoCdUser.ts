@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { STAGE_EXIT } from "../../../components/cli/stage/stageRun";
 import { textAt } from "../../../components/cluster/fields";
 import { isEntryOf, readJournal } from "../../../components/cluster/journal";
-import { COMPARE_OPTIONS } from "../../../components/release/argocd/comparison";
+import { COMPARE_OPTIONS } from "../../../components/release/argocd/compareOptions";
 import { NOTICE_TYPE } from "../../../components/release/argocd/syncBlock";
 import { until } from "../../../components/run/until";
 import {

@@ -8,6 +8,7 @@ export const APPLICATION = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applica
 const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
 const STATEFUL_SET = "/apis/apps/v1/namespaces/openbao/statefulsets/openbao";
 const REFRESH = "argocd.argoproj.io/refresh";
+const WEBHOOK_ERROR = "error calculating server side diff: failed calling webhook";
 const HCL = "extraconfig-from-values.hcl";
 
 type Values = Record<string, unknown>;
@@ -57,6 +58,8 @@ export class FakeArgoCd {
   outcome: { phase: string; message: string } | undefined;
   /** If true, only a server-side diff can report the StatefulSet as Synced, as with Argo CD 3.1. */
   hasPermanentDiff = false;
+  /** If true, a webhook of one of the Application's other objects fails, and with it Argo CD 3.6's server-side diff. */
+  hasFailingWebhook = false;
   /** OpenBao's values in each commit. */
   private readonly commits: Values[] = [{}];
   private seconds = 0;
@@ -111,7 +114,8 @@ export class FakeArgoCd {
   private sync(operation: unknown): void {
     const sync = record(at(operation, "sync"));
     this.syncs.push(sync);
-    const outcome = sync["dryRun"] ? undefined : (this.outcome ?? this.apply(sync));
+    const refused = this.diffFails() ? { phase: "Error", message: WEBHOOK_ERROR } : undefined;
+    const outcome = refused ?? (sync["dryRun"] ? undefined : (this.outcome ?? this.apply(sync)));
     const syncResult = { resources: outcome === undefined ? listAt(sync, "resources") : [] };
     const startedAt = new Date(++this.seconds * 1000).toISOString();
     this.kube.patch(APPLICATION, {
@@ -141,15 +145,30 @@ export class FakeArgoCd {
     }
   }
 
-  private refresh(): void {
-    const { config, replicas } = this.render(this.commits.at(-1)!);
+  private hasCompareOption(option: string): boolean {
     const options = textAt(
       this.kube.peek(APPLICATION),
       "metadata",
       "annotations",
       "argocd.argoproj.io/compare-options",
     );
-    const isExact = !this.hasPermanentDiff || options?.includes("ServerSideDiff=true") === true;
+    return options?.split(",").includes(option) === true;
+  }
+
+  private diffFails(): boolean {
+    return this.hasFailingWebhook && !this.hasCompareOption("ServerSideDiff=false");
+  }
+
+  private refresh(): void {
+    const { config, replicas } = this.render(this.commits.at(-1)!);
+    if (this.diffFails())
+      return void this.kube.patch(APPLICATION, {
+        metadata: { annotations: { [REFRESH]: null } },
+        status: { conditions: [{ type: "ComparisonError", message: WEBHOOK_ERROR }] },
+      });
+    const isExact =
+      !this.hasPermanentDiff ||
+      (this.hasCompareOption("ServerSideDiff=true") && !this.hasCompareOption("ServerSideDiff=false"));
     const isSynced: Values = {
       ConfigMap: isDeepStrictEqual(at(this.kube.peek(CONFIG_MAP), "data", HCL), config),
       StatefulSet: isExact && at(this.kube.peek(STATEFUL_SET), "spec", "replicas") === replicas,

@@ -27,22 +27,27 @@ export const applicationChecks: readonly Check[] = [
     stage: "every",
     hazard: {
       ids: ["I38", "F53"],
-      loss: "Argo CD syncs the old Helm values during the migration, and restarts the server while its data is being copied",
+      loss: "Argo CD syncs the old Helm values during the migration, and restarts the server while its data is being copied, or it cannot sync while OpenBao is down",
     },
     severity: "block",
     waivable: true,
     examines: "the ApplicationSet or parent Application that creates the server's Argo CD Application",
     judge: beforePause(
-      "nothing switches the Application's automatic sync on again",
-      ({ name, putBackBy }, expected) =>
-        putBackBy === undefined
-          ? pass(name, expected)
-          : fail(`${putBackBy.name} would switch the automatic sync of ${name} on again`, expected, [
-              ...partsOf(putBackBy.remedy),
-              "Commit that change, and wait until it is applied.",
-            ]),
+      "nothing undoes this program's changes to the Application",
+      ({ name, putBackBy, diffPutBackBy }, expected) => {
+        const owner = putBackBy ?? diffPutBackBy;
+        if (owner === undefined) return pass(name, expected);
+        const found =
+          putBackBy === undefined
+            ? `${owner.name} would keep this program from switching off the server-side diff of ${name}. That diff calls the admission webhooks of all its objects before each sync, so one that needs OpenBao would fail the sync that ends an outage`
+            : `${owner.name} would switch the automatic sync of ${name} on again`;
+        return fail(found, expected, [
+          ...partsOf(owner.remedy),
+          "Commit that change, and wait until it is applied.",
+        ]);
+      },
     ),
-    remedy: `Make the ApplicationSet or parent Application ignore the sync policy (${docsPath("delivery.md#argo-cd")}).`,
+    remedy: `Make the ApplicationSet or parent Application ignore the sync policy and the compare options (${docsPath("delivery.md#argo-cd")}).`,
   },
   // See argo-cd.readthedocs.io, Helm value precedence.
   {

@@ -45,6 +45,8 @@ export interface RunningApplication {
   readonly name: string;
   /** The ApplicationSet or parent Application that would switch the automatic sync on again. */
   readonly putBackBy?: SyncOwner | undefined;
+  /** The ApplicationSet or parent Application that would switch the server-side diff on again. */
+  readonly diffPutBackBy?: SyncOwner | undefined;
   /** Why Argo CD cannot compare the Application with Git. */
   readonly error: string | undefined;
   /** The server's objects that are not Synced. */
@@ -76,11 +78,13 @@ export async function readApplication(
   const found = await findServerApplication(kube, name);
   if ("unsupported" in found) return undefined;
   const { application } = found;
+  const owner = await syncOwner(kube, application);
   return {
     isPaused: false,
     serviceValues: applicationServiceValues(pinSources(found)),
     name: describeApplication(application),
     putBackBy: await syncRestorer(kube, application),
+    diffPutBackBy: owner?.restoresServerSideDiff ? owner : undefined,
     error: applicationError(application),
     unsynced: pendingObjects(application, name),
     parameters: overridingParameters(found),

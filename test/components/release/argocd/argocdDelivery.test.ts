@@ -14,6 +14,7 @@ import {
 import { argocdDelivery } from "../../../../components/release/argocd/argocdDelivery";
 import { ARGOCD_PERMISSIONS } from "../../../../components/release/argocd/argoPermissions";
 import { hasAutoSync } from "../../../../components/release/argocd/argoApplications";
+import { COMPARE_OPTIONS } from "../../../../components/release/argocd/compareOptions";
 import { isBlocked, NOTICE_TYPE } from "../../../../components/release/argocd/syncBlock";
 import { pauseBroken } from "../../../../components/release/pause/pauseRecord";
 import { pauseSecretPath } from "../../../../components/release/pause/pauseSecret";
@@ -419,6 +420,22 @@ describe("delivery argocd: a rollback", () => {
     assert.deepEqual([await rendersRaft(fixture.context), specOf(fixture)], [false, SPEC]);
     assertResumed(fixture);
   });
+
+  for (const users of [undefined, "IgnoreExtraneous,ServerSideDiff=true"])
+    it(`does not depend on a webhook that needs OpenBao, and leaves the compare options as they were: ${users ?? "none"}`, async () => {
+      const fixture = await new ArgocdFixture("rollback-values").withAllNodes();
+      fixture.kube.patch(APPLICATION, { metadata: { annotations: { [COMPARE_OPTIONS]: users ?? null } } });
+      fixture.argo.hasFailingWebhook = true;
+      assert.equal(await argocdDelivery.obstacle(fixture.context), undefined);
+      fixture.kube.patch(APPLICATION, { metadata: { annotations: { [COMPARE_OPTIONS]: users ?? null } } });
+      await (await fixture.swappedBack()).runAs(rollbackValues);
+      assert.equal(await rendersRaft(fixture.context), false);
+      fixture.argo.hasFailingWebhook = false;
+      fixture.pod0("rev-1").servers["openbao-0"] = fakeServer("file", "test-token");
+      await fixture.runAs(rollbackResume);
+      assert.equal(isAutomated(fixture), true);
+      assert.equal(at(fixture.kube.peek(APPLICATION), "metadata", "annotations", COMPARE_OPTIONS), users);
+    });
 
   it("leaves automatic sync off while Git selects Raft, and restores it after the revert", async () => {
     const fixture = (await new ArgocdFixture("rollback-values").withAllNodes()).merged();

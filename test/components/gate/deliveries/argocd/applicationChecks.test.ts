@@ -4,9 +4,10 @@ import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { briefingOf } from "../../../../../components/gate/approval/briefing";
 import { partsOf } from "../../../../../components/config/remedy";
+import { COMPARE_OPTIONS } from "../../../../../components/release/argocd/compareOptions";
 import { APPLICATION, helmApplication } from "../../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../../support/fixtures/argocdFixture";
-import { configOf } from "../../../../support/fixtures/gateFixture";
+import { configOf, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { gitTemplate } from "../../../../support/fixtures/gitTemplate";
 
@@ -23,6 +24,52 @@ function withParent(spec: object = {}, enabled: true | null = true) {
   });
   return fixture.patch(ROOT, { spec });
 }
+
+/** Returns the lines that the failed check application-parent asks the user to add to the owner's spec. */
+async function askedSpec(fixture: GateFixture, found: RegExp): Promise<object> {
+  const { report } = await fixture.gate(configOf(FIRST_PREVIEW));
+  const row = report.rows.find(({ check }) => check.id === "application-parent")!;
+  assert.equal(row.outcome, "FAIL");
+  assert.match(row.judgement.found, found);
+  const lines = partsOf(row.remedy).flatMap((part) =>
+    typeof part !== "string" && "snippet" in part ? part.snippet : [],
+  );
+  return (parse(lines.join("\n")) as { spec: object }).spec;
+}
+
+describe("an owner that would undo the annotation which switches the server-side diff off", () => {
+  const outcome = async (fixture: GateFixture) =>
+    (await gateRow(fixture, "application-parent", FIRST_PREVIEW)).outcome;
+  const annotated = (fixture: GateFixture, options: string) =>
+    fixture.patch(APPLICATION, { metadata: { annotations: { [COMPARE_OPTIONS]: options } } });
+
+  function withSet(spec: object = {}) {
+    const ownerReferences = [{ kind: "ApplicationSet", name: "platform" }];
+    const fixture = argocdSource().patch(APPLICATION, { metadata: { ownerReferences } });
+    const ignoreApplicationDifferences = [{ jsonPointers: ["/spec/syncPolicy"] }];
+    fixture.kube.put(ROOT.replace("applications/root", "applicationsets/platform"), {
+      spec: { ignoreApplicationDifferences, ...spec },
+    });
+    return fixture;
+  }
+
+  it("is refused if it is an ApplicationSet, until it has the lines of the remedy", async () =>
+    assert.equal(await outcome(withSet(await askedSpec(withSet(), /server-side diff/))), "PASS"));
+
+  it("is refused if it is a parent whose manifest has compare options, until it has the lines of the remedy", async () => {
+    const spec = await askedSpec(annotated(withParent({}, null), "IgnoreExtraneous"), /server-side diff/);
+    assert.equal(await outcome(annotated(withParent(spec, null), "IgnoreExtraneous")), "PASS");
+  });
+
+  it("is accepted if it preserves the annotation, or if the Application asks for no server-side diff", async () => {
+    for (const fixture of [
+      withSet({ preservedFields: { annotations: [COMPARE_OPTIONS] } }),
+      annotated(withSet(), "IgnoreExtraneous, ServerSideDiff=false"),
+      withSet().patch(APPLICATION, { spec: { syncPolicy: { syncOptions: null } } }),
+    ])
+      assert.equal(await outcome(fixture), "PASS");
+  });
+});
 
 describe("the gate with delivery argocd", () => {
   it("lets an Application with automatic sync pass", async () => {
@@ -52,13 +99,7 @@ describe("the gate with delivery argocd", () => {
   });
 
   it("refuses a parent Application that sets automated.enabled, and accepts it once it has the lines of the remedy", async () => {
-    const { report } = await withParent().gate(configOf(FIRST_PREVIEW));
-    const { outcome, remedy } = report.rows.find(({ check }) => check.id === "application-parent")!;
-    assert.equal(outcome, "FAIL");
-    const lines = partsOf(remedy).flatMap((part) =>
-      typeof part !== "string" && "snippet" in part ? part.snippet : [],
-    );
-    const { spec } = parse(lines.join("\n")) as { spec: object };
+    const spec = await askedSpec(withParent(), /automatic sync/);
     assert.equal((await gateRow(withParent(spec), "application-parent", FIRST_PREVIEW)).outcome, "PASS");
   });
 
