@@ -47,7 +47,12 @@ const CAPABILITIES = [
   },
   { from: "/podSocket$", names: ["openPodSocket"], files: ["steps/backup/backupFile.ts"] },
   { from: "/kubernetesLibrary$", names: ["PortForward"], files: ["cluster/podSocket.ts"] },
-  { from: "/kubernetesLibrary$", names: ["Exec"], files: ["server/hangingHook.ts"] },
+  { from: "/kubernetesLibrary$", names: ["Exec"], files: ["cluster/podCommand.ts"] },
+  {
+    from: "/podCommand$",
+    names: ["runInContainer"],
+    files: ["server/hangingHook.ts", "server/volumeStores.ts"],
+  },
   { from: "/hangingHook$", names: ["endHangingHooks"], files: ["server/podControl.ts"] },
   {
     from: "^@kubernetes/client-node|/kubernetesExports$",

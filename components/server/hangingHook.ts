@@ -1,14 +1,12 @@
 // Ends a postStart hook that keeps a deleted pod from stopping. The kubelet does nothing else for a pod while it waits
 // for that hook, not even after the grace period (kubernetes/kubernetes#116032). A deletion by force would remove only
-// the pod's object: the server would keep running on its volume. This is the only command that the program runs in a
-// server's pod. The Roles do not allow it, so a user who has only them is shown the command.
+// the pod's object: the server would keep running on its volume. The Roles do not allow a command in a pod,
+// so a user who has only them is shown the command.
 import type { V1Pod } from "@kubernetes/client-node";
-import { once, type EventEmitter } from "node:events";
-import { PassThrough } from "node:stream";
 import { nameOf } from "../cluster/fields";
 import { KubeError } from "../cluster/kubeClient";
-import { Exec } from "../cluster/kubernetesLibrary";
 import { podsPath } from "../cluster/paths";
+import { runInContainer } from "../cluster/podCommand";
 import { unfinishedHooks } from "../cluster/postStartHook";
 import { kubectl } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
@@ -90,18 +88,9 @@ async function stopContainer(
   pod: string,
   container: string,
 ): Promise<"tried" | "forbidden"> {
-  const signal = AbortSignal.timeout(ROUND_SECONDS * 1000);
-  const run = async (): Promise<void> => {
-    const output = new PassThrough().resume();
-    const exec = new Exec(kube.config);
-    const opening = exec.exec(input.namespace, pod, container, STOP_CONTAINER, output, null, null, false);
-    const socket = (await opening) as EventEmitter & { terminate(): void };
-    await once(socket, "close", { signal }).finally(() => socket.terminate());
-  };
-  try {
-    await Promise.race([run(), once(signal, "abort")]);
-    return "tried";
-  } catch (error) {
-    return /server response: 403$/.test(String((error as Error).message)) ? "forbidden" : "tried";
-  }
+  const name = { namespace: input.namespace, pod, container };
+  return runInContainer(kube.config, name, STOP_CONTAINER, ROUND_SECONDS * 1000).then(
+    () => "tried",
+    (error: KubeError) => (error.status === 403 ? "forbidden" : "tried"),
+  );
 }
