@@ -28,7 +28,8 @@ export function rehearsalAdvice(
     isWaived ||
     nextStage?.state !== "to do" ||
     run !== undefined ||
-    diagnosis.state !== "available"
+    diagnosis.state !== "available" ||
+    diagnosis.refusal !== undefined
   )
     return undefined;
   const advice = (why: string) => ({

@@ -5,7 +5,8 @@ import type { KubeReader } from "../cluster/kubeClient";
 import { type Check, notApplicable, resolveRemedy, type Judgement, type Row } from "./checks/check";
 import { checks as allChecks } from "./checks/checks";
 import { diagnose } from "./diagnosis/diagnosis";
-import { isOnlyFinding } from "./diagnosis/stopsRun";
+import { refusalText } from "./diagnosis/refusedSource";
+import { isOnlyFinding, isRefused } from "./diagnosis/stopsRun";
 import { isDown, observedStage, isDone, endsOutage } from "./derived/progress";
 import { otherFilesAhead } from "./approval/otherFilesAhead";
 import { differencesAhead } from "./approval/raftDifferences";
@@ -69,6 +70,7 @@ export function evaluate(
     diagnosis,
     ...(isGuessed(result) && { isGuessed: true }),
     ...(isUnhealthy && { unhealthy: diagnosis }),
+    ...(!isUnhealthy && isRefused(rows) && { refusal: refusalText(diagnosis) }),
     ...(!state.api.known && { blind: state.api.why }),
   };
   return { config, state, observed, report };

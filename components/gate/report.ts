@@ -5,6 +5,7 @@ import { docsPath, own, rollback, type Command } from "../config/commands";
 import { remedyText } from "../config/remedy";
 import type { RollbackMode } from "../config/rollbackMode";
 import type { Diagnosis } from "./diagnosis/diagnosis";
+import { SOURCE_CHECK } from "./diagnosis/stopsRun";
 import { ANY_PLACE, findingLines, problemCount, type Findings } from "./findingLines";
 import type { Difference } from "../openbao/differences/differences";
 import { otherFileLines, type OtherFiles } from "../run/otherFiles";
@@ -26,6 +27,8 @@ export interface GateReport extends Findings {
   readonly rollbackMode?: RollbackMode | undefined;
   readonly observed: Stage | "none";
   readonly diagnosis: Diagnosis;
+  /** Present if the run stops because this release does not migrate the server. */
+  readonly refusal?: string | undefined;
   readonly takenAt: string;
   readonly tookMs: number;
   /** Lines that explain how the servers are unsealed, if key holders or auto-unseal do it. */
@@ -74,6 +77,7 @@ export function blocks(report: GateReport): boolean {
  */
 export function formatReport(report: GateReport, verbose = false): string {
   const table = verbose ? ["", "All checks:", ...checkTable(report.rows)] : [];
+  if (report.refusal !== undefined) return [...refusalLines(report, report.refusal), ...table].join("\n");
   const more = verbose ? "" : ` To list all checks, use --verbose or set ${VERBOSE}=1.`;
   const help = `${docsPath("checks.md")} explains each check, and ${docsPath("codes.md")} the error codes of the steps.${more}`;
   const seal = report.seal.flatMap((line) => prose(line, line.startsWith(" ") ? "    " : "  ", IN_PULUMI));
@@ -105,12 +109,26 @@ export function formatReport(report: GateReport, verbose = false): string {
  * findings that do not block the run.
  */
 export function shortReport(report: GateReport): string[] {
+  if (report.refusal !== undefined) return refusalLines(report, report.refusal);
   const passed = report.rows.filter(({ outcome }) => outcome === "PASS").length;
   const lines = [
     ...headLines(report, report.unhealthy === undefined ? ` ${passed} checks passed.` : ""),
     ...findingLines(report, { columns: COLUMNS, short: true }),
   ];
   return blocks(report) ? [...lines, "", ...nextLines(report)] : lines;
+}
+
+/** No other finding matters for a server that is not migrated, and there is no next command. */
+function refusalLines({ status, diagnosis }: GateReport, refusal: string): string[] {
+  const sentences = [
+    refusal,
+    ...diagnosis.evidence,
+    `Check ${SOURCE_CHECK} has stopped this run. Nothing was changed.`,
+  ];
+  return [
+    ...(status === undefined ? [] : [targetLine(status)]),
+    ...sentences.flatMap((sentence) => prose(clean(sentence, 1000), "", IN_PULUMI)),
+  ];
 }
 
 /**

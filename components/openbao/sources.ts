@@ -1,5 +1,7 @@
 // Says which storage this program migrates, and on which versions of OpenBao.
+import { clean } from "../text/text";
 import { compareVersions, versionNumbers } from "../text/version";
+import type { SealStatus } from "./openBaoStatus";
 
 /** A kind of storage that this program migrates. */
 export interface SourceKind {
@@ -13,6 +15,18 @@ const SOURCE_KINDS: Readonly<Record<string, SourceKind>> = {
   file: { oldest: "2.4", newest: "2.6" },
   raft: { oldest: "2.4", newest: "2.7" },
 };
+
+const STORAGE_NAMES: ReadonlyMap<string, string> = new Map([
+  ["file", "file storage"],
+  ["raft", "Raft"],
+  ["pebbledb", "PebbleDB"],
+  ["postgresql", "PostgreSQL"],
+]);
+
+/** Returns the name of a storage type for use in a sentence. */
+export function storageName(storageType: string): string {
+  return STORAGE_NAMES.get(storageType) ?? `storage "${clean(storageType)}"`;
+}
 
 /** This release cannot unseal a store after `bao operator migrate` (openbao/openbao#2466). */
 const FAULTY_RELEASE = "2.5.0";
@@ -37,4 +51,21 @@ export function versionFit({ oldest, newest }: SourceKind, version: string): Ver
 /** Names the versions on which a kind of storage is migrated, such as "OpenBao 2.4 to 2.6, except 2.5.0". */
 export function takenVersions({ oldest, newest }: SourceKind): string {
   return `OpenBao ${oldest} to ${newest}, except ${FAULTY_RELEASE}`;
+}
+
+/**
+ * Returns why this program does not migrate a server, as a clause. A version that is too old is no such reason, because
+ * an upgrade removes it.
+ */
+export function refusalOf({
+  storageType,
+  version,
+}: Pick<SealStatus, "storageType" | "version">): string | undefined {
+  const kind = sourceKind(storageType);
+  const refusal = "this release of the program does not migrate";
+  if (kind === undefined)
+    return `${refusal} ${storageName(storageType)}, only ${Object.keys(SOURCE_KINDS).map(storageName).join(" and ")}`;
+  return versionFit(kind, version) === "too-new"
+    ? `${refusal} OpenBao ${clean(version)}. On ${storageName(storageType)}, it knows the versions up to ${kind.newest}`
+    : undefined;
 }

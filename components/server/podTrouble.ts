@@ -66,6 +66,8 @@ export interface PodTrouble extends PodWarnings {
     readonly showsFence: boolean;
     /** True if the server has exited because it is OpenBao 2.7 or later, and its config selects file storage. */
     readonly lacksFileStorage: boolean;
+    /** True if the server has exited because it is older than OpenBao 2.7, and its config selects PebbleDB. */
+    readonly lacksPebbleDb: boolean;
     /** Present if the server's last post-unseal setup has failed. */
     readonly failedSetup?: FailedSetup | undefined;
   };
@@ -138,6 +140,7 @@ function summariseLog(log: string): NonNullable<PodTrouble["log"]> {
       log.lastIndexOf(CONFIGURED) > log.lastIndexOf(STARTED) || last.some((line) => NO_API_SERVER.test(line)),
     showsFence: last.some((line) => line.includes(FENCE_TEXT)),
     lacksFileStorage: last.some((line) => /unknown storage type file\b/i.test(line)),
+    lacksPebbleDb: last.some((line) => /unknown storage type pebbledb\b/i.test(line)),
     failedSetup: failedSetupIn(log),
   };
 }

@@ -27,7 +27,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { helmOwnerOf } from "../../release/record/helmName";
 import { likelyDelivery, readDelivery } from "../../release/detectDelivery";
 import { readLiveInstallation, type LiveInstallation } from "../../release/liveInstallation";
-import { textAt } from "../../cluster/fields";
+import { numberAt, textAt } from "../../cluster/fields";
 import type { ValuesSource } from "../../release/landing";
 import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { readSettings, type Settings } from "../../run/storedSettings";
@@ -65,6 +65,8 @@ export interface Discovered extends FoundServer {
   /** Present if Argo CD or a Flux Kustomization takes the Helm values from Git. */
   readonly gitSource?: GitSource;
   readonly storage?: string;
+  /** True if the StatefulSet runs several servers on Raft. */
+  readonly isRaftCluster?: boolean;
   /** Present if the listener that this program reaches uses TLS. It is empty if no Secret with the listener's CA was found. */
   readonly tls?: Partial<TlsConfig>;
   /** True if the listeners on the loopback and on the pod's address differ in whether they use TLS. */
@@ -160,6 +162,8 @@ export async function discover(
       !deliveryFacts.tool && { helmNamespace: deliveryFacts.helmNamespace }),
     ...(here && followsGit && { gitSource: { here, argoCd } }),
     ...(storage && { storage }),
+    ...(storage === "raft" &&
+      (numberAt(statefulSet, "spec", "replicas") ?? 1) > 1 && { isRaftCluster: true }),
     ...((hasTls || tls) && { tls: tls ?? {} }),
     ...((await read(() => mixedTls(serverConfig))) && { hasMixedTls: true }),
     ...(seal && { seal }),

@@ -12,6 +12,7 @@ import { configKey, type MigrationConfig } from "../../config/configSchema";
 import { parseConfig } from "../../config/readConfig";
 import { commandsOf } from "../../config/remedy";
 import type { Advice } from "../../gate/status/advice";
+import { refusalText } from "../../gate/diagnosis/refusedSource";
 import { findServers, type FoundServer } from "../../gate/read/server/findServers";
 import { topKey } from "../../config/readableConfig";
 import { contextOf, withLiveAccess } from "../../gate/read/liveAccess";
@@ -69,7 +70,7 @@ const USAGE = `npm run init -- [options]
   --trust-settings   also adopts those stored settings of a migration that
                      give up a protection, such as waivers, or choose an image
   --stack NAME       the name of the Pulumi stack; default: prod
-Exit code: 0 done, 1 failed`;
+Exit code: 0 done, 1 failed, or this release does not migrate the server`;
 
 const TEXT = { type: "string" } as const;
 const FLAGS = {
@@ -126,6 +127,13 @@ export const initCommand: Command = {
     if (isInUse) assertOtherServer(found, folder, stack);
     assertEnoughShares(found, given);
     print(describeServer(found, given).join("\n"));
+    const refusal = refusalText(found.diagnosis);
+    if (refusal !== undefined) print(["", ...prose(refusal)].join("\n"));
+    // A server that is not healthy still gets a stack, because the commands of its remedy need one.
+    if (refusal !== undefined && found.diagnosis.state === "available") {
+      print([...found.diagnosis.evidence.flatMap((one) => prose(one)), "Nothing was written."].join("\n"));
+      return 1;
+    }
     if (found.neighbours !== undefined)
       print(["", ...prose(`Note that ${found.neighbours}. See ${neighboursPage()}.`)].join("\n"));
     const project = {
@@ -172,10 +180,7 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
   const isHealthy = diagnosis.state === "available";
   const trouble = prose(clientsSentence({ diagnosis, takenAt: new Date().toISOString() }));
   if (!isHealthy) print(["", ...trouble, ...warningLines(diagnosis)].join("\n"));
-  const answers = {
-    ...(await askForTokenFile(found, isTTY ? await askForKeyFile(found, given, DIALOGUE) : given)),
-    git: found.gitSource && isTTY ? await askForCheckout(found.gitSource, asked.folder) : undefined,
-  };
+  const answers = diagnosis.refusal === undefined ? await askForAnswers(found, given, asked.folder) : given;
   const isLoggedIn = await asked.logIn();
   const stack = await chooseStackName(asked.stack, await takenNames(asked, isLoggedIn), DIALOGUE);
   const stackAdvice = await writeStack({ ...asked, stack }, isLoggedIn, async (file) => {
@@ -190,9 +195,12 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
   const rehearses = !isTTY;
   const advise = (text: string, command: UserCommand): string[] =>
     adviceLines({ text, commands: [command] }, place);
-  // The remedy is printed last, because its commands only work once the stack exists.
-  const next = isHealthy
-    ? [
+  const start = found.isRaftCluster
+    ? advise(
+        "The server is a Raft cluster already, so there is nothing to migrate. To see its state:",
+        own("status"),
+      )
+    : [
         ...(rehearses
           ? advise("Next, rehearse the migration on a throw-away cluster:", own("rehearse"))
           : []),
@@ -200,9 +208,12 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
           `${rehearses ? "Then" : "Next,"} start the migration. It asks before any change, and before the outage:`,
           own("stage", "verify"),
         ),
-      ]
+      ];
+  // The remedy is printed last, because its commands only work once the stack exists.
+  const next = isHealthy
+    ? start
     : [
-        "The migration needs a healthy server.",
+        ...(diagnosis.refusal === undefined ? ["The migration needs a healthy server."] : []),
         ...diagnosisLines(diagnosis, place),
         ...(commandsOf(diagnosis.remedy).some((one) => one.tool === "own")
           ? []
@@ -210,6 +221,14 @@ async function startMigration(found: Discovered, given: Answers, asked: Project)
       ];
   const hint = !isTTY && mayHaveKeyFile(found, given) ? adviceLines(KEY_FILE_HINT, place) : [];
   print([...stackAdvice, ...hint, ...(hint.length > 0 ? [""] : []), ...next].join("\n"));
+}
+
+async function askForAnswers(found: Discovered, given: Answers, folder: string): Promise<Answers> {
+  const { isTTY } = process.stdin;
+  return {
+    ...(await askForTokenFile(found, isTTY ? await askForKeyFile(found, given, DIALOGUE) : given)),
+    git: found.gitSource && isTTY ? await askForCheckout(found.gitSource, folder) : undefined,
+  };
 }
 
 async function adoptMigration(

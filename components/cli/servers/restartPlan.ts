@@ -125,6 +125,7 @@ export function refuseUnsafeChange(facts: StatusFacts, config: MigrationConfig, 
         own("unseal"),
       ],
     );
+  for (const pod of pods) refuseOtherSealOrDowngrade(facts, pod, image);
   const isConfigKnown = valueOr(facts.renderedStorage, undefined) === "raft";
   if (
     nextStartOf(facts).opensStore === false ||
@@ -135,7 +136,6 @@ export function refuseUnsafeChange(facts: StatusFacts, config: MigrationConfig, 
       UNSAFE_CHANGE,
       ["Do not restart a pod. Revert that change of the Helm values."],
     );
-  for (const pod of pods) refuseOtherSealOrDowngrade(facts, pod, image);
 }
 
 function refuseOtherSealOrDowngrade(facts: StatusFacts, pod: PodView, image: string): void {

@@ -9,7 +9,7 @@ import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
-import { revertChange } from "./revertChange";
+import { KEEP_VERSION, revertChange } from "./revertChange";
 import { VALUES } from "../../chart/values";
 
 export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod: PodView): Finding {
@@ -40,7 +40,7 @@ export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod:
   return finding(trouble?.exit === undefined ? "crashes" : `crashes with exit code ${trouble.exit.code}`, [
     "Do not initialise the server, and do not delete its claim. The log of its last start shows the cause:",
     showLog(pod.name, pod.waitingFor === undefined ? "current" : "previous"),
-    "If a change of the Helm values caused this, revert that change, and check the status again.",
+    `If a change of the Helm values caused this, revert that change, and check the status again. ${KEEP_VERSION}`,
   ]);
 }
 
@@ -57,7 +57,7 @@ function certainCause(trouble: PodTrouble | undefined): { cause: string; remedy:
   if (trouble?.log?.lacksSeal === true)
     return {
       cause: "crashes, because its image does not support the seal type in the server config",
-      remedy: `The data is not affected, because the server has not opened it. ${INSTALL_SEAL} Set ${VALUES.imageTag} back to the version that ran last, or add the plugin. Apply the values, and check the status again.`,
+      remedy: `The data is not affected, because the server has not opened it. ${INSTALL_SEAL} Set ${VALUES.imageTag} back to the newest version that has served this store, or add the plugin. Apply the values, and check the status again.`,
     };
   if (trouble?.log?.sealIsOutOfReach === true)
     return {

@@ -13,6 +13,7 @@ import {
   leftValuesAdvice,
   missingActiveLabel,
 } from "./earlyValues";
+import { downgradedServer } from "./downgradedServer";
 import { withFailingSetup } from "./failingSetup";
 import type { Diagnosis, Finding } from "./finding";
 import { lostQuorum } from "./lostQuorum";
@@ -20,8 +21,9 @@ import { nextStartOf } from "./nextStart";
 import { noLeader } from "./noLeader";
 import { oldValues } from "./oldValues";
 import { diagnosePod } from "./podDiagnosis";
+import { withRefusal } from "./refusedSource";
 import { revertChange } from "./revertChange";
-import { secondStore } from "./secondStore";
+import { secondStore, withOrigin } from "./secondStore";
 import { splitCluster } from "./splitCluster";
 import { phaseOf } from "../../run/phase";
 import { cutoverRestart, unrecordedEvidence } from "./cutoverRestart";
@@ -37,13 +39,18 @@ export type { Diagnosis };
  * effects.
  */
 export function diagnose(facts: StatusFacts, config: MigrationConfig): Diagnosis {
+  return withRefusal(facts, withOrigin(facts, diagnoseHealth(facts, config)));
+}
+
+function diagnoseHealth(facts: StatusFacts, config: MigrationConfig): Diagnosis {
   const { statefulSet, pods } = facts;
   if (!statefulSet.known) return unknown(statefulSet.why);
   if (!pods.known) return unknown(pods.why);
   if (statefulSet.value === undefined && pods.value.length === 0)
     return unknown(`namespace ${config.namespace} has no StatefulSet ${config.release}`);
   const leader = activePod(facts.servers);
-  const wrongStore = oldValues(facts, config) ?? secondStore(facts, config);
+  const wrongStore =
+    oldValues(facts, config) ?? secondStore(facts, config) ?? downgradedServer(facts, config);
   if (wrongStore !== undefined) return wrongStore;
   if (leader !== undefined) return { ...withLeader(facts, config, leader), served: true };
   const findings = podNames(facts, config).flatMap((name) => diagnosePod(facts, config, name) ?? []);

@@ -1,4 +1,5 @@
 // Diagnoses a server that is running but has found no initialised store.
+import { posix } from "node:path";
 import type { PodView } from "../../cluster/readWorkload";
 import { clean } from "../../text/text";
 import { docsPath, kubectl } from "../../config/commands";
@@ -8,12 +9,15 @@ import type { SealStatus } from "../../openbao/openBaoStatus";
 import { isLost, raftStores } from "../derived/raftStores";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import type { VolumeStores } from "../read/storage/readVolumeStores";
+import { dataPlaceOf } from "./dataPlace";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
 import { mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
+import { currentStores, describeStore, GUIDE_FOLDER, lookForStores, missedStore } from "./seenStores";
 
 const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 
@@ -25,29 +29,78 @@ export function emptyServer(
 ): Finding {
   const storage = clean(seal.storageType);
   const next = nextStartOf(facts);
-  const finding = (remedy: readonly RemedyPart[], evidence: readonly string[]): Finding => ({
+  const place = dataPlaceOf(facts);
+  const finding = (
+    remedy: readonly RemedyPart[],
+    evidence: readonly string[],
+    isIntact: boolean,
+  ): Finding => ({
     state: "empty",
     cause:
-      next.opensStore === false && next.isUpdate
+      next.opensStore === false && (next.isUpdate || next.path !== undefined)
         ? `${pod.name} has started empty, because ${next.why}`
         : `${pod.name} has started empty, on storage "${storage}" that is not initialised`,
-    warning: `The data is intact. ${DO_NOT_INITIALISE}`,
+    warning: `${isIntact ? "The data is intact. " : ""}${DO_NOT_INITIALISE}`,
     evidence,
     remedy,
   });
   const isOnOtherStorage = valueOr(facts.renderedStorage, seal.storageType) !== seal.storageType;
   const others = raftStores(facts, config).filter((store) => !isLost(store));
   const mayJoin = storage === "raft" && !isOnOtherStorage && others.length > 0;
-  if (mayJoin && next.opensStore !== false)
-    return {
-      ...finding(waitForJoin(pod.name), evidenceOf(troubleOf(facts, pod.name))),
-      ...(others.every(({ kind }) => kind !== "data") && { warning: DO_NOT_INITIALISE }),
-    };
+  if (mayJoin && next.opensStore !== false) {
+    const hasData = others.some(({ kind }) => kind === "data");
+    return finding(waitForJoin(pod.name), evidenceOf(troubleOf(facts, pod.name)), hasData);
+  }
+  const returnToStore = (): RemedyPart[] =>
+    mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config);
+  const volume = pod.ordinal === 0 ? valueOr(facts.volumeStores, undefined) : undefined;
+  if (volume !== undefined) {
+    const evidence = volumeEvidence(facts, volume);
+    if (place !== undefined) return finding(returnToStore(), evidence, true);
+    return finding(volume.stores.length === 0 ? findStore(facts, pod) : CHOOSE_STORE, evidence, false);
+  }
+  const unsearched = facts.volumeStores.known
+    ? []
+    : [`The volume could not be searched: ${facts.volumeStores.why}.`];
+  const look = unsearched.length === 0 ? [] : lookForStores(facts, pod.name);
   if (next.opensStore !== false && !isOnOtherStorage)
-    return { ...finding(findStore(facts, pod), [whyStoreIsMissing(facts)]), warning: DO_NOT_INITIALISE };
-  return finding(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config), [
-    "A server starts empty when the type of its storage has changed. It deletes nothing, so the data is still where it was.",
-  ]);
+    return finding([...look, ...findStore(facts, pod)], [...unsearched, whyStoreIsMissing(facts)], false);
+  // A server that has got the values for Raft, or whose values are reverted already, raises no question about a conversion.
+  const isInDoubt = valueOr(facts.renderedStorage, undefined) === "pebbledb";
+  const harmless =
+    "A server starts empty when the type of its storage has changed. It deletes nothing, so the data is still where it was.";
+  return finding([...(isInDoubt ? look : []), ...returnToStore()], [...unsearched, harmless], true);
+}
+
+const CHOOSE_STORE = [
+  "This program cannot tell which of them has your newest secrets. Delete none. In the Helm values, give the server config the storage type and path that last served your clients, and check the status again. PebbleDB needs OpenBao 2.7 or later.",
+];
+
+/** Names the stores on the volume, and says why one of them has the data and the others have not. */
+function volumeEvidence(facts: StatusFacts, { root, stores }: VolumeStores): string[] {
+  if (stores.length === 0)
+    return [
+      `No initialised store was found in ${clean(root)} or its subfolders. If this is a new installation, there is nothing to migrate.`,
+    ];
+  const current = currentStores(facts);
+  const remarks = stores.flatMap((store) => {
+    if (current.includes(store)) return [];
+    if (store.type === "file")
+      return `The files in ${clean(store.path)} were converted, and lack all that was written since.`;
+    const isUnfinished = stores.some(({ path, isLocked }) => isLocked && store.copyOf.includes(path));
+    return `The store in ${clean(store.path)} is a copy that ${isUnfinished ? "was not finished" : "no server has opened"}.`;
+  });
+  const data = missedStore(facts);
+  const isElsewhere = data?.type === "file" && data.path !== root;
+  const whyElsewhere =
+    data?.path === posix.join(root, GUIDE_FOLDER)
+      ? "OpenBao's guide to PebbleDB moves the files into that folder."
+      : "If that folder is only a backup, it lacks all that was written after it.";
+  return [
+    `The volume has ${stores.map(describeStore).join(" and ")}.`,
+    ...(isElsewhere ? [whyElsewhere] : []),
+    ...remarks,
+  ];
 }
 
 /** Diagnoses a server without data that has begun to join a leader which is now gone. The key would make it hang. */
@@ -80,7 +133,7 @@ function whyStoreIsMissing(facts: StatusFacts): string {
 
 function findStore(facts: StatusFacts, pod: PodView): RemedyPart[] {
   return [
-    "If a change of the Helm values has moved the path or the volume, the data is still in the old place. Revert that change, and check the status again.",
+    "If a change of the Helm values has moved the path or the volume, the data is still in the old place. Revert that change, but not the version of OpenBao, and check the status again.",
     ...replaceOnceChanged(facts, pod),
     "Otherwise look for a claim that is younger than your data, and for its former volume, which is Released. Do not delete either:",
     kubectl(["get", "pvc,pv"]),

@@ -66,4 +66,6 @@ export interface Diagnosis extends Finding {
   readonly served: boolean | null;
   /** The time (RFC 3339) at which this program stopped the server, if that is why OpenBao is unavailable. */
   readonly since?: string;
+  /** Why this release does not migrate the server, healthy or not, as a clause without a full stop. */
+  readonly refusal?: string;
 }

@@ -9,6 +9,7 @@ import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { unsealMethodIn } from "../derived/seal";
 import { crashingServer } from "./crashingServer";
+import { dataPlaceOf } from "./dataPlace";
 import { emptyServer, joiningServer } from "./emptyServer";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
@@ -26,11 +27,22 @@ import { activePod } from "../read/server/readServers";
 export function diagnosePod(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
   const finding = findingOf(facts, config, name);
   const next = nextStartOf(facts);
-  if (finding === undefined || finding.warning !== undefined || next.opensStore !== false) return finding;
+  if (finding === undefined || finding.warning !== undefined) return finding;
+  if (next.opensStore !== false)
+    return finding.state === "not-running" && mayStartEmpty(facts)
+      ? { ...finding, warning: MAY_START_EMPTY }
+      : finding;
   // Whatever the current problem is, a user would try a restart first, so warn that the next pod would not
   // open the store.
   const warning = `A new pod would not open the store, because ${next.why}. The data is intact. Do not start or restart the server yet, and do not initialise it.`;
   return { ...finding, warning };
+}
+
+const MAY_START_EMPTY =
+  "The server config selects PebbleDB, and the volume cannot be searched while no server runs. If the data is still in file storage, the server starts empty, which deletes nothing. Do not initialise it then, and check the status again.";
+
+function mayStartEmpty(facts: StatusFacts): boolean {
+  return valueOr(facts.renderedStorage, undefined) === "pebbledb" && dataPlaceOf(facts) === undefined;
 }
 
 function findingOf(facts: StatusFacts, config: MigrationConfig, name: string): Finding | undefined {
@@ -113,9 +125,9 @@ function missingPod(facts: StatusFacts, config: MigrationConfig, name: string): 
 }
 
 function scaleUp(facts: StatusFacts, { release, replicas }: MigrationConfig): RemedyPart[] {
-  const count =
-    valueOr(facts.renderedStorage, undefined) === "file" ? 1 : hasLanded(facts) ? replicas : undefined;
-  return nextStartOf(facts).opensStore === true && count !== undefined
+  const storage = valueOr(facts.renderedStorage, undefined);
+  const count = storage === "file" || storage === "pebbledb" ? 1 : hasLanded(facts) ? replicas : undefined;
+  return (nextStartOf(facts).opensStore === true || mayStartEmpty(facts)) && count !== undefined
     ? [
         "If nobody needs it stopped, start it:",
         kubectl(["scale", "statefulset", release, `--replicas=${count}`]),

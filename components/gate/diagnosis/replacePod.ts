@@ -32,9 +32,9 @@ export function replaceOnceChanged(facts: StatusFacts, pod: PodView): RemedyPart
   ];
 }
 
-export function replace({ name }: PodView): RemedyPart[] {
+export function replace(...pods: readonly PodView[]): RemedyPart[] {
   return [
     "The StatefulSet and the server config now match the stored data. Replace the pod, and check the status again to see whether it has to be unsealed:",
-    kubectl(["delete", "pod", name]),
+    kubectl(["delete", "pod", ...pods.map(({ name }) => name)]),
   ];
 }

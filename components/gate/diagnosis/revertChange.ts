@@ -1,6 +1,7 @@
 // Builds the instructions for reverting a change of the chart or its values that prevents the server from
 // opening its store. The instructions depend on the tool that applies the chart.
 import { clean } from "../../text/text";
+import { versionNumbers } from "../../text/version";
 import { helm, own } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
@@ -9,7 +10,9 @@ import { tagOf } from "../../openbao/imageTag";
 import { valueOr } from "../read/observed";
 import type { ServerRevision } from "../read/server/readRevisions";
 import type { StatusFacts } from "../read/readStatusFacts";
-import { nextStartOf } from "./nextStart";
+import { nextStartOf, type BrokenStart } from "./nextStart";
+import { moveFilesBack, selectStore } from "./selectStore";
+import { isTagOlder, oldestVersionFor, revisionsOn, servingVersion } from "./storeVersion";
 import { deliveryOf } from "../../release/deliveryOf";
 import { undoWhilePaused } from "../deliveries/argocd/pausedApplication";
 import { VALUES } from "../../chart/values";
@@ -19,6 +22,13 @@ import { keepFileStorage } from "./keepFileStorage";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";
+
+/** Goes with any advice to revert a change that may have included an upgrade. */
+export const KEEP_VERSION =
+  "Never return to an older OpenBao than one that has served this store, because it may not open the store.";
+
+const UNLESS_CONVERTED =
+  'If you have converted the store to PebbleDB, do not go back: keep OpenBao 2.7 or later, and give the server config the block storage "pebbledb" with the folder of that copy. Otherwise do the following.';
 
 /**
  * Returns the remedy that reverts the change. The remedy restarts no pod: the next diagnosis decides on that,
@@ -34,9 +44,11 @@ export function revertChange(
 ): RemedyPart[] {
   const next = facts && nextStartOf(facts);
   const isUpdate = next?.opensStore === false && next.isUpdate;
+  const mayBeConverted = next?.opensStore === false && next.store === "file" && next.isPresumed === true;
   return [
+    ...(mayBeConverted && valueOr(facts!.renderedStorage, undefined) !== "raft" ? [UNLESS_CONVERTED] : []),
     ...(facts === undefined
-      ? [UNLESS_SHARED, ...deliveryOf(config).advice.revertLast(config)]
+      ? [UNLESS_SHARED, ...revertLast(config)]
       : (undoWhilePaused(facts) ?? undo(facts, config, selectsRaft))),
     ...(isUpdate
       ? ["Keep automatic updates, such as Renovate's, away from OpenBao until it is migrated."]
@@ -49,19 +61,23 @@ export function revertChange(
 function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean): RemedyPart[] {
   const next = nextStartOf(facts);
   const broken = next.opensStore === false ? next : undefined;
-  const { advice, upgradedRelease, userAppliesValues } = deliveryOf(config);
+  const { upgradedRelease, userAppliesValues } = deliveryOf(config);
   const rendersRaft = broken?.store === "file" && valueOr(facts.renderedStorage, undefined) === "raft";
   // From the pause on, the values for Raft are this program's own, unless the user applies them.
   const mayBeShared = userAppliesValues || phaseIn(facts).name === "preparing";
   if (!(rendersRaft || selectsRaft) || !mayBeShared)
-    return broken === undefined ? advice.revertLast(config) : revertTo(facts, config, broken);
+    return broken === undefined ? revertLast(config) : revertTo(facts, config, broken);
   const target = lastWorking(facts, "file");
   const pins = broken?.isUpdate === true ? versionsToPin(facts, config, target) : undefined;
   if (upgradedRelease === undefined) return keepFileStorage(config, [], pins);
   const withoutRevision = hasReadHistory(facts)
     ? [`${NO_REVISION} Upgrade the release now, with the file that is described next.`]
-    : advice.revertLast(config);
+    : revertLast(config);
   return keepFileStorage(config, helmRollback(config, target) ?? withoutRevision, pins);
+}
+
+function revertLast(config: MigrationConfig): RemedyPart[] {
+  return [KEEP_VERSION, ...deliveryOf(config).advice.revertLast(config)];
 }
 
 function hasReadHistory({ revisions }: StatusFacts): boolean {
@@ -78,17 +94,18 @@ function helmRollback(config: MigrationConfig, target: ServerRevision | undefine
   ];
 }
 
-function revertTo(
-  facts: StatusFacts,
-  config: MigrationConfig,
-  { store, isUpdate }: { readonly store: string; readonly isUpdate: boolean },
-): RemedyPart[] {
+function revertTo(facts: StatusFacts, config: MigrationConfig, broken: BrokenStart): RemedyPart[] {
+  const { store, path, isUpdate, isTooOld } = broken;
+  const isOnlyPathWrong = !isUpdate && !isTooOld && valueOr(facts.renderedStorage, undefined) === store;
+  if (isOnlyPathWrong)
+    return moveFilesBack(facts, `${config.release}-0`, broken) ?? selectStore(facts, config, broken);
   const target = lastWorking(facts, store);
-  if (deliveryOf(config).upgradedRelease === undefined)
-    return isUpdate ? [pinVersions(facts, config, target)] : deliveryOf(config).advice.revertLast(config);
   const rollback = helmRollback(config, target);
   if (rollback !== undefined) return rollback;
-  if (!hasReadHistory(facts)) return deliveryOf(config).advice.revertLast(config);
+  if (isTooOld || (path !== undefined && store !== "file")) return selectStore(facts, config, broken);
+  if (deliveryOf(config).upgradedRelease === undefined)
+    return isUpdate ? [pinVersions(facts, config, target)] : revertLast(config);
+  if (!hasReadHistory(facts)) return revertLast(config);
   return [
     NO_REVISION,
     isUpdate
@@ -98,18 +115,25 @@ function revertTo(
 }
 
 /**
- * Returns the newest revision that can open the store. A revision with the image of the running server is preferred,
- * because going back to it does not upgrade that server.
+ * Returns a revision that can open the store, and whose OpenBao is not older than one that may have served it. A revision with the
+ * image of the running server is preferred, because going back to it does not upgrade that server.
  */
-function lastWorking({ revisions, pods, servers }: StatusFacts, store: string): ServerRevision | undefined {
-  const serving = valueOr(pods, []).find(({ name }) => {
-    const answer = servers[name];
+function lastWorking(facts: StatusFacts, store: string): ServerRevision | undefined {
+  const serving = valueOr(facts.pods, []).find(({ name }) => {
+    const answer = facts.servers[name];
     return answer?.known === true && answer.value.seal.initialized && answer.value.seal.storageType === store;
   });
-  const fitting = valueOr(revisions, []).filter(
-    ({ image, storage = store }) => storage === store && (store !== "file" || hasFileStorage(tagOf(image))),
-  );
-  return fitting.findLast(({ image }) => image === serving?.image) ?? fitting.at(-1);
+  const oldest = oldestVersionFor(facts, store);
+  const revisions = revisionsOn(facts, store).filter(({ image }) => !isTagOlder(image, oldest));
+  const fitting = revisions.filter(({ image }) => store !== "file" || hasFileStorage(tagOf(image)));
+  const same = fitting.findLast(({ image }) => image === serving?.image);
+  const newest = fitting.at(-1);
+  if (same !== undefined || newest === undefined) return same;
+  if (serving !== undefined)
+    return isTagOlder(newest.image, servingVersion(facts, store)) ? undefined : newest;
+  // A later revision with a tag such as "latest" may have served the store with any version.
+  const isFloating = ({ image }: ServerRevision): boolean => versionNumbers(tagOf(image) ?? "").length < 2;
+  return revisions.some((one) => one.number > newest.number && isFloating(one)) ? undefined : newest;
 }
 
 function pinVersions(

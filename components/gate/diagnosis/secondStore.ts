@@ -1,6 +1,5 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
 // next to the old file storage, and a person or a tool may then initialise that empty store.
-import type { PodView } from "../../cluster/readWorkload";
 import { clean } from "../../text/text";
 import { docsPath, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
@@ -8,10 +7,14 @@ import { newestProof } from "../../openbao/keys/unsealMethod";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import type { Diagnosis } from "./finding";
-import { isSecondStore } from "./nextStart";
+import { isSecondStore, neverHadFileStorage } from "./dataPlace";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
-import { pod0 } from "../derived/progress";
+import { describeStore, originOf, seenStores } from "./seenStores";
+import { pod0, server0 } from "../derived/progress";
+import { storageName } from "../../openbao/sources";
+
+const DETAILS = "troubleshooting.md#the-empty-server-was-initialised";
 
 /**
  * Returns a diagnosis if the data was in file storage and the first server now runs on an initialised store
@@ -22,31 +25,68 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
   const answer = pod && facts.servers[pod.name];
   if (pod === undefined || answer?.known !== true || !isSecondStore(facts, answer.value.seal))
     return undefined;
-  const { version, sealed, storageType } = answer.value.seal;
-  const isUpdate = storageType === "pebbledb";
-  const [change, type] = isUpdate ? ["update", "PebbleDB"] : ["change", "Raft"];
-  const happened = isUpdate
-    ? `was updated to OpenBao ${clean(version)}, which has no file storage`
-    : "was switched to Raft before this program had copied the data";
+  const { sealed, storageType } = answer.value.seal;
+  const type = storageName(storageType);
+  const origin = originOf(facts, storageType);
+  const files =
+    "files" in origin ? describeStore(origin.files) : "the file storage that stage backup has found";
+  const keep = "Do not delete the volume claim or any key, and do not initialise again.";
+  const isUnfinished = origin.kind === "unfinished";
+  const comparison =
+    origin.kind === "new"
+      ? `This store has none of the mounts of ${files}, so it is not a copy of it.`
+      : `This program cannot tell whether this store is a copy of ${files}.`;
   return {
     state: "second-store",
-    // Availability is unknown for an unsealed server, because a store that the user copied on purpose looks
-    // the same as a new one.
+    // Clients may use the new store on purpose.
     served: sealed ? false : null,
-    cause: `${pod.name} ${happened}, and runs on a ${type} store that somebody has initialised`,
-    warning: `The ${change} copies no secret. Unless you have copied the store to ${type} yourself, this store is a new one, and your secrets are still intact in the old files on the same volume. Do not delete the volume claim or any key, and do not initialise again.`,
-    evidence: unsealKeyAdvice(facts),
+    cause: isUnfinished
+      ? `${pod.name} runs on a ${type} store whose copy from ${files} was not finished`
+      : `${pod.name} runs on a ${type} store that somebody has initialised beside ${files}`,
+    warning: isUnfinished
+      ? `Secrets may be missing on this server. The file storage is intact. ${keep}`
+      : `${comparison} Your earlier secrets are intact in that file storage. ${keep}`,
+    evidence: isUnfinished ? [] : unsealKeyAdvice(facts),
     remedy: [
-      `What clients have written since the ${change} is only in the new store, so export it before you go back. That store stays on the volume, and only the new keys unseal it: keep them. ${docsPath("troubleshooting.md#the-empty-server-was-initialised")} has the details.`,
-      ...returnToFileStorage(facts, config, pod),
-      ...(isUpdate
-        ? []
-        : [
-            "Only if you have copied the data yourself, and have read your secrets from this server, keep it instead:",
+      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isUnfinished ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(DETAILS)} has the details.`,
+      ...(isUnfinished ? [] : ["If a Secret holds your keys, save the new ones, and put the old ones back."]),
+      ...(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config)),
+      ...(storageType === "raft"
+        ? [
+            "Only if you have read your secrets from this server, and keep it, select the method for Raft:",
             setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
-          ]),
+          ]
+        : []),
     ],
   };
+}
+
+/** Adds what is known about the origin of the PebbleDB store on which the first server runs. */
+export function withOrigin(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis {
+  const seal = server0(facts)?.seal;
+  const isOnPebbleDb = seal?.initialized === true && seal.storageType === "pebbledb";
+  if (!isOnPebbleDb || ["second-store", "old-values"].includes(diagnosis.state)) return diagnosis;
+  return { ...diagnosis, evidence: [...diagnosis.evidence, ...originEvidence(facts)] };
+}
+
+function originEvidence(facts: StatusFacts): string[] {
+  const origin = originOf(facts, "pebbledb");
+  if ("files" in origin)
+    return [
+      `The store was converted to PebbleDB from ${describeStore(origin.files)}. Those files lack all that was written since.`,
+    ];
+  if (origin.kind === "only-store") return [];
+  const check = `Read one of your secrets from this server. If it is missing, see ${docsPath(DETAILS)}.`;
+  if (!facts.volumeStores.known)
+    return neverHadFileStorage(facts)
+      ? []
+      : [
+          `The volume could not be searched: ${facts.volumeStores.why}. So this program cannot tell whether the store was converted from file storage or initialised as a new one. ${check}`,
+        ];
+  const stores = (seenStores(facts) ?? []).map(describeStore).join(" and ");
+  return stores === ""
+    ? []
+    : [`The volume has ${stores}. This program cannot tell how they are related. ${check}`];
 }
 
 function unsealKeyAdvice({ nextPod, journal }: StatusFacts): string[] {
@@ -60,10 +100,4 @@ function unsealKeyAdvice({ nextPod, journal }: StatusFacts): string[] {
       ? "Only the OLD unseal key opens the old files. Without it, nobody can decrypt them."
       : "The old files open with the same auto-unseal key as before. To log in, you need an OLD token or login, or the OLD recovery keys.";
   return [opens, `If the initialisation has overwritten the Secret with your keys, ${where}.`];
-}
-
-function returnToFileStorage(facts: StatusFacts, config: MigrationConfig, pod: PodView): Diagnosis["remedy"] {
-  return mayReplace(facts, pod)
-    ? ["If a Secret holds your keys, save the new ones, and put the old ones back.", ...replace(pod)]
-    : revertChange(facts, config);
 }

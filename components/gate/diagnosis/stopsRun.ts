@@ -32,6 +32,9 @@ export function whyHealthIsNotNeeded(state: ClusterState, diagnosis: Diagnosis):
  */
 export const SERVER_CHECKS: readonly string[] = ["source-unsealed", "old-values-again"];
 
+/** The id of the check that reports the diagnosis's refusal. */
+export const SOURCE_CHECK = "source-supported";
+
 /**
  * Checks that take precedence over the diagnosis. If one of them fails, the diagnosis is about the wrong
  * server, or about a server that another run or a rollback is changing.
@@ -63,4 +66,10 @@ export function isOnlyFinding({ state, remedy }: Diagnosis, rows: readonly Row[]
   return (
     ["unknown", "hanging"].includes(state) && remedy.length > 0 && blocking.length > 0 && judged.length === 0
   );
+}
+
+/** Returns true if the run stops because this release does not migrate the server. The report then says nothing else. */
+export function isRefused(rows: readonly Row[]): boolean {
+  const failed = rows.filter(({ outcome }) => outcome === "FAIL").map(({ check }) => check.id);
+  return failed.includes(SOURCE_CHECK) && !failed.some((id) => BEFORE_DIAGNOSIS.includes(id));
 }

@@ -19,6 +19,8 @@ import type { SharingView } from "./readSharing";
 import { readClaims, readNamespaced, readNodes } from "./readCluster";
 import type { DetectedDelivery } from "../../release/deliveryFacts";
 import type { StorePlace } from "./storage/readDataVolume";
+import type { VolumeStores } from "./storage/readVolumeStores";
+import type { VolumeSearch } from "../../server/volumeStores";
 import type { HelmView } from "../deliveries/helm/readHelm";
 import { readRelatedObjects, type WantedSealView } from "./readRelatedObjects";
 import { readFollowers, type FollowerStart } from "./raft/readFollowers";
@@ -135,6 +137,8 @@ export interface ClusterState extends FluxState {
    */
   readonly revisions: Observed<readonly ServerRevision[]>;
   readonly nextPod: Observed<NextPodView>;
+  /** The stores on the first server's volume. Undefined unless that server may be running on the wrong one. */
+  readonly volumeStores: Observed<VolumeStores | undefined>;
   /** What would keep the servers' next pods from starting, and what cannot be proven about them. */
   readonly successors: Observed<Findings>;
   /** The first follower that spread constraints or anti-affinity would keep from every node. */
@@ -253,6 +257,8 @@ export interface ClusterAccess extends ServerClients {
   /** The Kubernetes client. Absent if there is no usable kubeconfig, in which case `why` gives the reason. */
   readonly kube?: KubeReader;
   readonly why?: string;
+  /** If this is omitted, the stores on the volume are not known. */
+  readonly searchVolume?: VolumeSearch;
   /**
    * Reads the record that a rehearsal of the migration has passed. If this is omitted, the stack needs no
    * such record.
@@ -308,7 +314,11 @@ export async function readClusterState(
     ...claims,
     ...readFollowers(reader, cluster.set, claims.storageClasses),
     ...servers,
-    ...readSymptoms(reader, { ...cluster, servers: servers.servers, journal: cluster.parts.journal }),
+    ...readSymptoms(
+      reader,
+      { ...cluster, servers: servers.servers, journal: cluster.parts.journal },
+      access.searchVolume,
+    ),
     admission,
     successors: readSuccessors(reader, cluster),
     nodeAutoscaler: readNodeAutoscaler(reader, cluster.parts.statefulSet, nodes.parts.nodes),

@@ -6,6 +6,7 @@ import { clean } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
 import { locateRelease, renderedName } from "../../release/locateRelease";
+import { volumeSearch } from "../../server/volumeStores";
 import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
 import { proveTarget } from "../../access/provenTarget";
@@ -48,7 +49,7 @@ export async function withLiveAccess<T>(
   };
   try {
     await awaitCredentials(kube.config);
-    return await read({ kube, openBao, provenServer });
+    return await read({ kube, openBao, provenServer, searchVolume: volumeSearch(kube) });
   } finally {
     for (const one of [kube, ...servers.values(), ...proven]) one.close();
   }

@@ -35,6 +35,7 @@ export type StatusFacts = Pick<
   | "lease"
   | "renderedStorage"
   | "nextPod"
+  | "volumeStores"
   | "troubles"
   | "elections"
   | "peerLogs"
@@ -92,13 +93,17 @@ export async function readStatusFacts(
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), access.openBao));
   const shared = reader.read("the journal", (kube) => readReleaseJournal(kube, config));
   const journal = mapObserved(shared, "the journal", ({ run }) => currentEntries(run?.entries ?? []));
-  const { nextPod, troubles, elections, peerLogs, revisions } = readSymptoms(reader, {
-    set,
-    configMap,
-    pods,
-    servers,
-    journal,
-  });
+  const { nextPod, troubles, elections, peerLogs, revisions, volumeStores } = readSymptoms(
+    reader,
+    {
+      set,
+      configMap,
+      pods,
+      servers,
+      journal,
+    },
+    access.searchVolume,
+  );
   const lease = find("the Lease", leasePath(namespace));
   const services = reader.read("the Services", async (kube) =>
     (await kube.list<KubeObject>(`/api/v1/namespaces/${namespace}/services`)).map(serviceView),
@@ -128,6 +133,7 @@ export async function readStatusFacts(
       (object) => object && renderedStorage(object),
     ),
     nextPod: await nextPod,
+    volumeStores: await volumeStores,
     troubles: await troubles,
     elections: await elections,
     peerLogs: await peerLogs,

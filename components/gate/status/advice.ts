@@ -10,6 +10,7 @@ import type { Diagnosis } from "../diagnosis/diagnosis";
 import { needsRepair, serversToUnseal, sharesNeeded, unsealCommand } from "../diagnosis/remedies";
 import { repeatsForMoreNodes } from "../../run/growth";
 import { diagnosePod } from "../diagnosis/podDiagnosis";
+import { refusalText } from "../diagnosis/refusedSource";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { unsealMethodIn } from "../derived/seal";
@@ -157,6 +158,8 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
     return { text: "To restore the Helm values that the server needs:", commands: [own("repair")] };
   if (diagnosis.remedy.length > 0 && diagnosis.state !== "stopped" && !needsNoSource)
     return { text: "To check the server again:", commands: [own("status")] };
+  const refusal = refusalText(diagnosis);
+  if (refusal !== undefined) return { text: refusal, commands: [] };
   const other = valueOr(facts.otherMigration, undefined);
   if (other?.state === "unfinished")
     return {

@@ -184,8 +184,11 @@ export function statusJson(status: Status): string {
   });
 }
 
-export function diagnosisJson({ state, cause, warning, evidence, remedy }: Diagnosis, place: Place): object {
-  return { state, cause, warning, evidence, fix: remedyText(remedy, place) };
+export function diagnosisJson(
+  { state, cause, warning, evidence, remedy, refusal }: Diagnosis,
+  place: Place,
+): object {
+  return { state, cause, warning, evidence, fix: remedyText(remedy, place), refusal };
 }
 
 function serversOf({ pods, servers }: StatusFacts): ServerStatus[] {

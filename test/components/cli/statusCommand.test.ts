@@ -146,7 +146,7 @@ describe("npm run status", () => {
     const { clients, diagnosis } = await statusIn(fixture, { stage: "land" });
     assert.deepEqual([clients.served, /OUT-OF-DATE/.test(clients.why ?? "")], [false, true]);
     assert.match(diagnosis.warning ?? "", /Do not unseal or initialise openbao-0 /);
-    assert.match(diagnosis.fix, /^Revert the change of HelmRelease/);
+    assert.match(diagnosis.fix, /^Never return to an older OpenBao.*\nRevert the change of HelmRelease/);
   });
 
   it("names a run that is active on another machine, and does not advise starting a second run", async () => {

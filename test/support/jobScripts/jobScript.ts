@@ -21,7 +21,7 @@ import { tempFolder } from "../tempFolder";
 const JOBS = resolve(__dirname, "../../../components/jobs");
 const GUARD_FILES = carryJob({ podTimeoutSeconds: 1, copyTimeoutSeconds: 1 }, {}).files;
 /** OpenBao's image has busybox's shell and tools. If this machine lacks busybox, its own shell is used. */
-const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];
+export const SHELL = spawnSync("busybox", ["sh", "-c", ":"]).status === 0 ? ["busybox", "sh"] : ["sh"];
 
 /** The outcome of a Job's script. */
 export interface ScriptRun {

@@ -17,7 +17,7 @@ import { unsealMethodIn } from "../../derived/seal";
 import { diagnosePod } from "../../diagnosis/podDiagnosis";
 import { CHECK_RAFT_CONTENT } from "../shared/remedyParts";
 import { revertChange } from "../../diagnosis/revertChange";
-import { whyHealthIsNotNeeded } from "../../diagnosis/stopsRun";
+import { SOURCE_CHECK, whyHealthIsNotNeeded } from "../../diagnosis/stopsRun";
 import { valueOr } from "../../read/observed";
 import {
   cutoverIsUnderWay,
@@ -29,6 +29,7 @@ import {
   server0,
 } from "../../derived/progress";
 import { withServer } from "../shared/withServer";
+import { sourceKind } from "../../../openbao/sources";
 import { amount } from "../../../text/text";
 import { pathOf, VALUES } from "../../../chart/values";
 
@@ -79,6 +80,28 @@ export const sourceChecks: readonly Check[] = [
     ],
   },
   {
+    id: SOURCE_CHECK,
+    stage: "every",
+    hazard: {
+      ids: ["H2", "I12"],
+      loss: "the first stages would change the cluster for a migration that cannot be completed",
+    },
+    severity: "block",
+    waivable: false,
+    explains: "all",
+    examines: "the storage type and the version of the first server, before the cutover",
+    judge: (state, config) => {
+      const expected = "a storage and a version of OpenBao that this release migrates";
+      const { refusal } = diagnose(state, config);
+      if (refusal !== undefined) return fail(refusal, expected);
+      return server0(state) === undefined
+        ? notApplicable("the first server gave no answer")
+        : pass("nothing rules this server out", expected);
+    },
+    remedy:
+      "Change nothing. Do not downgrade OpenBao or switch its storage, because the server may then not open its store.",
+  },
+  {
     id: "carry-fits-storage",
     stage: "cutover",
     hazard: {
@@ -96,17 +119,13 @@ export const sourceChecks: readonly Check[] = [
         return notApplicable("the data has already been migrated");
       const expected = `storage ${sources.join(" or ")} for the migration method "${config.carry}"${oneNode ? ", with one replica and one Raft node" : ""}`;
       return withServer(state, expected, ({ storageType }) => {
+        if (sourceKind(storageType) === undefined)
+          return notApplicable("no migration method reads this storage");
         const replicas = valueOr(state.statefulSet, undefined)?.replicas ?? 1;
         const token = valueOr(state.token, undefined);
         const peers = token === undefined ? 1 : valueOr(token.peers, []).length;
         const found = `storage "${storageType}"${oneNode ? `, ${amount(replicas, "replica")}, ${amount(peers, "Raft node")}` : ""}`;
         const good = sources.includes(storageType) && (!oneNode || (replicas === 1 && peers === 1));
-        if (!["file", "raft"].includes(storageType))
-          return fail(
-            found,
-            expected,
-            "This program migrates only file storage. For other storage, follow OpenBao's documentation of its operator migrate command.",
-          );
         if (good) return pass(found, expected);
         if (storageType === "file")
           return fail(found, expected, [

@@ -28,6 +28,10 @@ import { applyValues, restartServer } from "../shared/remedyParts";
 import { isExact, plainVersion, versionNumbers } from "../../../text/version";
 import { VALUES } from "../../../chart/values";
 
+const REFUSED = "check source-supported refuses this server";
+/** OpenBao 2.7 has removed file storage, seals and plugins, so that upgrade belongs after the migration. */
+const UPGRADE_TO = "2.6";
+
 /** Checks the server's config, its listener's TLS settings, and the OpenBao version. */
 export const versionChecks: readonly Check[] = [
   {
@@ -232,19 +236,14 @@ function judgeVersions(
   { version, storageType }: SealStatus,
 ): Judgement {
   const kind = sourceKind(storageType);
-  if (kind === undefined) return notApplicable("check carry-fits-storage refuses this storage");
+  if (kind === undefined) return notApplicable(REFUSED);
   const expected = takenVersions(kind);
   const fit = versionFit(kind, version);
   if (fit === undefined) return unclear(`version "${version}"`, expected);
-  if (fit === "too-new")
-    return fail(
-      version,
-      expected,
-      "Change nothing, and do not downgrade OpenBao: an older version may not open the store. A later release of this program may migrate this version.",
-    );
+  if (fit === "too-new") return notApplicable(REFUSED);
   if (fit !== "taken")
     return fail(version, expected, [
-      `Upgrade OpenBao first. Set ${VALUES.imageTag} to your registry's tag for the newest release of ${kind.newest}.`,
+      `Upgrade OpenBao first. Set ${VALUES.imageTag} to your registry's tag for the newest release of ${UPGRADE_TO}.`,
       applyValues(config),
       ...restartServer(config, state),
     ]);

@@ -3,11 +3,12 @@ import { bao, docsPath, kubectl, own, setConfig, type Command } from "../../../c
 import { reaches, type MigrationConfig, type Stage } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
-import { server0 } from "../../derived/progress";
+import { pod0, server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { tagOf } from "../../../openbao/imageTag";
 import { hasFileStorage } from "../../../openbao/lacksFileStorage";
+import { isTagOlder } from "../../diagnosis/storeVersion";
 import { unsealCommand } from "../../diagnosis/remedies";
 
 /** Returns the sentence that tells the user how to apply changed Helm values with their delivery tool. */
@@ -68,7 +69,15 @@ export function survivesRestart(state: ClusterState): boolean {
  */
 export function keepsStorage(state: ClusterState): boolean {
   const storage = server0(state)?.seal.storageType;
-  return (storage === "file" || storage === "raft") && startsOn(state, storage);
+  return (storage === "file" || storage === "raft") && startsOn(state, storage) && !isDowngradePending(state);
+}
+
+function isDowngradePending(state: ClusterState): boolean {
+  const running = tagOf(pod0(state)?.image ?? "");
+  const inValues = valueOr(state.release, undefined)?.imageTag.text ?? "";
+  return [valueOr(state.statefulSet, undefined)?.image ?? "", `x:${inValues}`].some((image) =>
+    isTagOlder(image, running),
+  );
 }
 
 /** True if a new pod of the server is known to start on this storage type. */

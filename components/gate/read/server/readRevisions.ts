@@ -3,6 +3,7 @@ import { parseAllDocuments } from "yaml";
 import { labelsAt, listAt, nameOf, numberAt, textAt } from "../../../cluster/fields";
 import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
+import { creationTime } from "../../../cluster/readWorkload";
 import { serverContainer } from "../../../cluster/serverContainer";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { renderedStorage } from "../../../release/liveRelease";
@@ -15,6 +16,8 @@ import { configMapName } from "../../../chart/objects";
 export interface ServerRevision {
   readonly number: number;
   readonly image: string;
+  /** When the revision was created, in milliseconds since 1970. */
+  readonly createdAt: number;
   /** The label helm.sh/chart of the pod, such as "openbao-0.29.2". */
   readonly chart?: string | undefined;
   /** The storage type in the server config. A revision of the StatefulSet does not record it. */
@@ -47,7 +50,7 @@ async function ofHelm(
       objects.find((one) => textAt(one, "kind") === kind && nameOf(one) === name);
     const configMap = find("ConfigMap", configMapName(config.release));
     return {
-      ...revisionOf(revision.revision, find("StatefulSet", config.release)),
+      ...revisionOf(revision.revision, revision.secret, find("StatefulSet", config.release)),
       storage: configMap && renderedStorage(configMap),
     };
   });
@@ -64,12 +67,12 @@ async function ofStatefulSet(
     .filter((one) =>
       listAt(one, "metadata", "ownerReferences").some((owner) => textAt(owner, "name") === release),
     )
-    .map((one) => revisionOf(numberAt(one, "revision") ?? 0, one.data))
+    .map((one) => revisionOf(numberAt(one, "revision") ?? 0, one, one.data))
     .sort((a, b) => a.number - b.number);
 }
 
-function revisionOf(number: number, statefulSet: unknown): ServerRevision {
+function revisionOf(number: number, record: KubeObject, statefulSet: unknown): ServerRevision {
   const server = serverContainer(listAt(statefulSet, "spec", "template", "spec", "containers"));
   const chart = labelsAt(statefulSet, "spec", "template", "metadata", "labels")["helm.sh/chart"];
-  return { number, image: textAt(server, "image") ?? "", chart };
+  return { number, image: textAt(server, "image") ?? "", chart, createdAt: creationTime(record) };
 }

@@ -17,11 +17,15 @@ import { configChangedAt } from "../../../server/outdatedPods";
 import { readPodTrouble, type PodTrouble } from "../../../server/podTrouble";
 import { tagOf } from "../../../openbao/imageTag";
 import { known, valueOr, mapObserved, type Observed } from "../observed";
+import type { VolumeSearch } from "../../../server/volumeStores";
+import { phaseOf } from "../../../run/phase";
+import { isKnownToBeOlder } from "../../../text/version";
+import { readVolumeStores } from "../storage/readVolumeStores";
 import { storePlace } from "../storage/readDataVolume";
 import type { Reader } from "../reader";
 import { readPeerLogs } from "./readPeerLogs";
 import { readRevisions } from "./readRevisions";
-import { activePod, type ServerAnswers } from "./readServers";
+import { activePod, type ServerAnswer, type ServerAnswers } from "./readServers";
 
 /**
  * The settings that the next OpenBao pod to be created will get from the ConfigMap and the StatefulSet's
@@ -32,6 +36,10 @@ export interface NextPodView {
   readonly storeVolume?: string;
   /** The path of the storage block. */
   readonly storePath?: string;
+  /** That path as an absolute one. */
+  readonly storeFolder?: string;
+  /** Where the server mounts that volume, or else the chart's data volume. */
+  readonly volumeRoot?: string;
   /** True if the server reads further config files, which may override the storage block of the ConfigMap. */
   readonly hasFurtherConfig?: boolean;
   /** True if the listener that this program reaches uses TLS. */
@@ -55,10 +63,26 @@ interface Sources {
   readonly journal: Promise<Observed<readonly JournalEntry[]>>;
 }
 
-export function readSymptoms(reader: Reader, { set, configMap, pods, servers, journal }: Sources) {
+export function readSymptoms(
+  reader: Reader,
+  { set, configMap, pods, servers, journal }: Sources,
+  search: VolumeSearch | undefined,
+) {
+  const nextPod = mapObserved(configMap, "the server's ConfigMap", async (map): Promise<NextPodView> =>
+    map === undefined ? {} : nextPodView(map, valueOr(await set, undefined)),
+  );
   return {
-    nextPod: mapObserved(configMap, "the server's ConfigMap", async (map) =>
-      map === undefined ? {} : nextPodView(map, valueOr(await set, undefined)),
+    nextPod,
+    volumeStores: Promise.all([nextPod, pods, servers, journal]).then(
+      async ([next, seen, answers, entries]) => {
+        const pod = valueOr(seen, []).find(({ ordinal }) => ordinal === 0);
+        const root = valueOr(next, undefined)?.volumeRoot;
+        return pod !== undefined &&
+          root !== undefined &&
+          mayBeOnWrongStore(answers[pod.name], valueOr(entries, []))
+          ? readVolumeStores(reader, search, pod, root)
+          : known(undefined);
+      },
     ),
     elections: servers.then((answers) => readElections(reader, answers)),
     peerLogs: Promise.all([pods, servers]).then(([seen, answers]) =>
@@ -78,8 +102,8 @@ export function readSymptoms(reader: Reader, { set, configMap, pods, servers, jo
 }
 
 /**
- * True if a running server has an initialised store of the storage type that a restarted pod would use, too.
- * No change of the release has to be reverted then.
+ * True if a running server has an initialised store that a restarted pod would open, too. No change
+ * of the release has to be reverted then.
  */
 function servesAsRendered(
   set: KubeObject | undefined,
@@ -92,8 +116,21 @@ function servesAsRendered(
   if (storage === undefined) return true;
   if (storage === "pebbledb" || (storage === "file" && lacksFileStorage(version))) return false;
   if (storage !== "file" && wasOnFilesAtBackup(journal)) return false;
-  return Object.values(answers).some(
-    (answer) => answer.known && answer.value.seal.initialized && answer.value.seal.storageType === storage,
+  const serving = Object.values(answers)
+    .flatMap((answer) => (answer.known ? answer.value.seal : []))
+    .filter((seal) => seal.initialized && seal.storageType === storage);
+  // A server on Raft that was downgraded is unsealed, but never becomes active.
+  const staysInactive = serving.some(({ sealed }) => !sealed) && activePod(answers) === undefined;
+  const isOlder = version !== undefined && serving.some((seal) => isKnownToBeOlder(version, seal.version));
+  return serving.length > 0 && !staysInactive && !isOlder;
+}
+
+/** From the cutover on, the journal says where the data is. Until then, only the volume can show that. */
+function mayBeOnWrongStore(answer: ServerAnswer | undefined, journal: readonly JournalEntry[]): boolean {
+  if (answer?.known !== true || phaseOf(journal).name !== "preparing") return false;
+  const { initialized, storageType } = answer.value.seal;
+  return (
+    !initialized || storageType === "pebbledb" || (storageType === "raft" && wasOnFilesAtBackup(journal))
   );
 }
 
@@ -153,6 +190,10 @@ function nextPodView(map: KubeObject, set: KubeObject | undefined): NextPodView 
   const seal = ifUnderstood(() => autoUnsealOf(text));
   return {
     ...(place?.mount && place.on !== "pod" && { storeVolume: place.mount.name }),
+    ...(place && {
+      storeFolder: place.path,
+      volumeRoot: place.mount && place.on !== "pod" ? place.mount.at : place.dataAt,
+    }),
     ...(path !== undefined && { storePath: clean(path) }),
     ...(set && { hasFurtherConfig: hasFurtherConfig(set) }),
     ...(tls && { hasTls: tls.enabled }),

@@ -32,6 +32,7 @@ import {
   withJournal,
 } from "../../../support/fixtures/movedStates";
 import { crashing, empty, outdated, rendered, silent } from "../../../support/fixtures/sickServers";
+import { LOOK_AT_VOLUME } from "../../../support/fixtures/updatedServers";
 
 const PLACE = { stack: "prod", namespace: "openbao", installed: false };
 const HELM = { delivery: "helm" };
@@ -213,7 +214,7 @@ const CASES: readonly Case[] = [
       state: "empty",
       served: false,
       says: /DO NOT INITIALISE THE SERVER[^]*still where it was/,
-      commands: REVERT,
+      commands: [...(storage === "pebbledb" ? [LOOK_AT_VOLUME] : []), ...REVERT],
     },
     {
       title: `an empty server on storage ${storage}, after the values were reverted`,

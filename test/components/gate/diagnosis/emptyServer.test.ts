@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { helmFixture, NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { landed } from "../../../support/fixtures/movedStates";
 import { empty, outdated } from "../../../support/fixtures/sickServers";
-import { DELETE, OLD, shown, updated } from "../../../support/fixtures/updatedServers";
+import { DELETE, LOOK_AT_VOLUME, OLD, shown, updated } from "../../../support/fixtures/updatedServers";
 
 const LOOK = "kubectl -n openbao get pvc,pv";
 
@@ -28,6 +28,7 @@ describe("the diagnosis of an uninitialised server whose storage has the expecte
 
   it("advises deleting the outdated pod once a change of the storage path has been reverted", async () =>
     assert.deepEqual((await shown(outdated(empty(updated(helmFixture(), OLD), "file")))).commands, [
+      LOOK_AT_VOLUME,
       DELETE,
       LOOK,
     ]));

@@ -12,6 +12,8 @@ import { crashing, outdated, silent } from "../../../support/fixtures/sickServer
 import {
   DELETE,
   emptyOnPebbleDb,
+  FILES_AT_ROOT,
+  withVolume,
   NEW_ON_FILES,
   NEW_ON_PEBBLE,
   OLD,
@@ -39,12 +41,19 @@ describe("an update to OpenBao 2.7 while no server answers", () => {
       outdated(crashing(fixture, "unknown storage type pebbledb\n")),
   };
   for (const [name, plant] of Object.entries(STATES))
-    for (const update of [NEW_ON_FILES, NEW_ON_PEBBLE])
+    for (const update of name.includes("old pod") ? [NEW_ON_FILES, NEW_ON_PEBBLE] : [NEW_ON_FILES])
       it(`is diagnosed, with the Helm revision to roll back to, for ${name}, if the new values select storage ${update[1]}`, async () => {
         const { text, commands } = await shown(plant(updated(helmFixture(), OLD, update)));
         assert.match(text, /OpenBao 2.7.3, which has no file storage.*data is intact.*do not initialise/i);
         assert.deepEqual(commands, rollBackTo(1));
       });
+
+  for (const name of ["a StatefulSet that is scaled to 0", "a pod that is Pending"] as const)
+    it(`gets no advice to go back for ${name} with a config for PebbleDB, because the store may have been converted`, async () => {
+      const { text } = await shown(STATES[name](updated(helmFixture(), OLD, NEW_ON_PEBBLE)));
+      assert.match(text, /If the data is still in file storage, the server starts empty.*Do not initialise/);
+      assert.doesNotMatch(text, /rollback|pin /);
+    });
 
   it("adds a warning not to restart the server, whose state stays unknown", async () => {
     const { state, text } = await shown(silent(outdated(updated(helmFixture(), OLD, NEW_ON_FILES))));
@@ -65,8 +74,8 @@ describe("an image tag that names no exact version", () => {
   it("is recognised as OpenBao 2.7 from the crashing server's log", async () => {
     const fixture = restartedWith(updated(helmFixture(), OLD, ["2", "file"]), "2");
     const { text, commands } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog));
-    assert.match(text, /OpenBao 2.7 or later/);
-    assert.deepEqual(commands, rollBackTo(1));
+    assert.match(text, /OpenBao 2.7 or later.* pin /);
+    assert.deepEqual(commands, [STATUS]);
   });
 
   it("leads to the advice to pin the version after an empty start on 2.7, and not to a Helm rollback or a new pod", async () => {
@@ -76,7 +85,7 @@ describe("an image tag that names no exact version", () => {
     ];
     for (const history of [versions, [...versions, versions[0]!]]) {
       const { text, commands } = await shown(
-        outdated(emptyOnPebbleDb(updated(helmFixture(), ...history), "2")),
+        withVolume(outdated(emptyOnPebbleDb(updated(helmFixture(), ...history), "2")), FILES_AT_ROOT),
       );
       assert.match(text, /OpenBao 2.7 or later.*pin /);
       assert.deepEqual(commands, [STATUS]);

@@ -15,7 +15,10 @@ import { crashing, outdated } from "../../../support/fixtures/sickServers";
 import {
   DELETE,
   emptyOnPebbleDb,
+  FILES_AT_ROOT,
   NEW_ON_FILES,
+  NEW_STORE,
+  withVolume,
   NEW_ON_PEBBLE,
   OLD,
   onPebbleDb,
@@ -32,8 +35,10 @@ const STATES = {
   pending: (fixture: GateFixture) => outdated(updated(fixture, OLD, ["2.7.3", "file"])),
   crashing: (fixture: GateFixture) =>
     crashing(restartedWith(updated(fixture, OLD, ["2.7.3", "file"]), "2.7.3"), OPENBAO_2_7.fileStorageLog),
-  empty: (fixture: GateFixture) => emptyOnPebbleDb(updated(fixture, OLD, NEW_ON_PEBBLE)),
-  initialised: (fixture: GateFixture) => onPebbleDb(updated(fixture, OLD, ["2.7.3", "pebbledb"])),
+  empty: (fixture: GateFixture) =>
+    withVolume(emptyOnPebbleDb(updated(fixture, OLD, NEW_ON_PEBBLE)), FILES_AT_ROOT),
+  initialised: (fixture: GateFixture) =>
+    withVolume(onPebbleDb(updated(fixture, OLD, NEW_ON_PEBBLE)), ...NEW_STORE),
 };
 
 const LABELS: Record<string, string> = {
@@ -47,7 +52,11 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
   for (const [name, plant] of Object.entries(STATES)) {
     it(`says what happened, that the data is intact, and the Helm revision to go back to, if ${LABELS[name]}`, async () => {
       const { text, commands, problems } = await shown(plant(helmFixture()));
-      assert.match(text, /OpenBao 2.7.3, which has no file storage.* intact.*do not initialise/i);
+      const cause =
+        name === "initialised"
+          ? /initialised beside the file storage/
+          : /OpenBao 2.7.3, which has no file storage/;
+      assert.match(text, RegExp(`${cause.source}.* intact.*do not initialise`, "i"));
       assert.deepEqual([commands, problems], [rollBackTo(1), 1]);
     });
 
@@ -75,11 +84,11 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
     assert.deepEqual((await shown(fixture)).commands, rollBackTo(1));
   });
 
-  it("recognises 2.7 from the server's log if the image tag names no version", async () => {
+  it("recognises 2.7 from the server's log if the image tag names no version, and does not return to a revision that may be older than what has served", async () => {
     const fixture = restartedWith(updated(helmFixture(), OLD, ["latest", "file"]), "latest");
     const { text, commands } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog));
-    assert.match(text, /OpenBao 2.7 or later/);
-    assert.deepEqual(commands, rollBackTo(1));
+    assert.match(text, /OpenBao 2.7 or later.* pin /);
+    assert.deepEqual(commands, [STATUS]);
   });
 
   it("takes the version to pin from the old pod if listing the ControllerRevisions is forbidden", async () => {
@@ -98,7 +107,7 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
 
   it("advises deleting the pod of an initialised PebbleDB store once the update is reverted", async () => {
     const fixture = outdated(onPebbleDb(updated(helmFixture(), OLD, ["2.7.3", "pebbledb"], OLD)));
-    const { state, commands } = await shown(fixture);
+    const { state, commands } = await shown(withVolume(fixture, ...NEW_STORE));
     assert.deepEqual([state, commands], ["second-store", [DELETE]]);
   });
 

@@ -25,10 +25,17 @@ export const sourceHazards: readonly PlantedHazard[] = [
     ],
   },
   {
-    check: "carry-fits-storage",
+    check: "source-supported",
     title: "a source on an unsupported storage type, such as Consul (H2)",
     plant: ({ servers }) => (servers["openbao-0"]!.seal["storage_type"] = "consul"),
     found: /storage "consul"/,
+  },
+  {
+    check: "source-supported",
+    title: "that the source reports file storage on OpenBao 2.7, which has removed it (I12)",
+    plant: ({ servers }) => (servers["openbao-0"]!.seal["version"] = "2.7.0"),
+    found: /OpenBao 2\.7\.0/,
+    beside: ["version-target"],
   },
   {
     check: "carry-fits-storage",

@@ -87,13 +87,6 @@ export const versionHazards: readonly PlantedHazard[] = [
   },
   {
     check: "version-source",
-    title: "that the source runs OpenBao 2.7, which has no file storage (I12)",
-    plant: (fixture) => runVersion(fixture, "2.7.0"),
-    beside: ["source-unsealed"],
-    found: /2\.7\.0/,
-  },
-  {
-    check: "version-source",
     title: "OpenBao 2.7 in the values of a suspended HelmRelease (I12)",
     plant: (fixture) => suspendedTag(fixture, "2.7.0"),
     found: /server\.image\.tag 2\.7\.0 in the values, running 2\.4\.0/,

@@ -97,17 +97,9 @@ describe("gate check version-source (I11, I12)", () => {
       for (const version of versions) assert.equal((await judged(storage, version)).verdict, "pass", version);
     });
 
-  for (const version of ["2.8.0", "2.10.1", "3.0.0"])
-    it(`refuses the unknown version ${version}, and advises neither another image nor a restart`, async () => {
-      const { verdict: said, remedy } = await judged("raft", version);
-      assert.equal(said, "fail");
-      assert.match(JSON.stringify(remedy), /Change nothing, and do not downgrade/);
-      assert.doesNotMatch(JSON.stringify(remedy), /image\.tag|delete/);
-    });
-
   for (const version of ["2.3.2", "2.5.0"])
-    it(`advises an upgrade from ${version} to the newest version that has the storage`, async () => {
+    it(`advises an upgrade from ${version} to 2.6, which has removed nothing`, async () => {
       assert.match(JSON.stringify((await judged("file", version)).remedy), /Upgrade .* release of 2\.6/);
-      assert.match(JSON.stringify((await judged("raft", version)).remedy), /Upgrade .* release of 2\.7/);
+      assert.match(JSON.stringify((await judged("raft", version)).remedy), /Upgrade .* release of 2\.6/);
     });
 });

@@ -1,0 +1,104 @@
+// Works out which store has the data. A running server and the journal come first, then what was seen on the volume. Only
+// if the volume could not be searched does the release's history suggest a store.
+import { isEntryOf } from "../../cluster/journal";
+import { tagOf } from "../../openbao/imageTag";
+import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
+import type { SealStatus } from "../../openbao/openBaoStatus";
+import { hasLanded } from "../derived/progress";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
+import { missedStore, originOf, seenStores } from "./seenStores";
+import { isNextTooOld, podsWithoutPebbleDb, revisionsOn } from "./storeVersion";
+
+export interface DataPlace {
+  /** The storage type. */
+  readonly type: string;
+  /** The folder, if the store was seen on the volume and no server runs on it. */
+  readonly path?: string | undefined;
+  /** True if only the release's history or the stack's config suggests this store. */
+  readonly isPresumed?: true;
+}
+
+export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
+  const journal = valueOr(facts.journal, []);
+  if (hasLanded(facts)) return { type: "raft" };
+  const answers = Object.values(facts.servers).flatMap((answer) => (answer.known ? answer.value.seal : []));
+  const initialised = answers.filter((seal) => seal.initialized);
+  const serving = initialised.find((seal) => !isSecondStore(facts, seal));
+  if (serving !== undefined) return { type: serving.storageType };
+  if (initialised[0] !== undefined) {
+    const origin = originOf(facts, initialised[0].storageType);
+    return { type: "file", path: "files" in origin ? origin.files.path : undefined };
+  }
+  if (journal.some(isEntryOf("rollback-swap"))) return undefined;
+  if (journal.some(isEntryOf(facts.method.movedBy ?? "carry", "done"))) return { type: "raft" };
+  if (seenStores(facts) !== undefined) return missedStore(facts);
+  const type = presumedStore(facts, answers.length > 0);
+  return type === undefined ? undefined : { type, isPresumed: true };
+}
+
+/**
+ * Returns true if a server runs on an initialised database while the data is still in file storage. Many users switch to Raft by
+ * hand before they use this program, so for Raft the journal must show that stage backup has found the file storage.
+ */
+export function isSecondStore(facts: StatusFacts, { initialized, storageType }: SealStatus): boolean {
+  if (!initialized || assumedStore(facts) !== "file") return false;
+  const { kind } = originOf(facts, storageType);
+  const isBeside = kind === "new" || kind === "unfinished";
+  if (storageType === "pebbledb") return isBeside;
+  return (
+    storageType === "raft" &&
+    (isBeside || kind === "unknown") &&
+    wasOnFilesAtBackup(valueOr(facts.journal, []))
+  );
+}
+
+/** @param isEmpty true if a server answers, and has found no store */
+function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined {
+  const rendered = valueOr(facts.renderedStorage, undefined);
+  if (rendered === "pebbledb") {
+    if (neverHadFileStorage(facts)) return rendered;
+    if (isEmpty) return assumedStore(facts);
+    // A server that is merely stopped may have been converted to PebbleDB long ago.
+    if (podsWithoutPebbleDb(facts).length === 0 && !isNextTooOld(facts, rendered)) return undefined;
+    return mayHaveRunOnPebbleDb(facts) ? rendered : assumedStore(facts);
+  }
+  // OpenBao 2.7 crashes on a config for file storage, whether the version is new or the config.
+  const cannotStart =
+    rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? ""));
+  const before = valueOr(facts.revisions, []).findLast(
+    ({ storage, image }) => storage !== "file" || !lacksFileStorage(tagOf(image)),
+  )?.storage;
+  if (cannotStart && !isEmpty && before !== undefined && before !== "file") return before;
+  // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
+  return isEmpty || wasOnFilesAtBackup(valueOr(facts.journal, [])) ? assumedStore(facts) : undefined;
+}
+
+/** Returns false only if the history shows that no version with PebbleDB was installed before the present pod. */
+function mayHaveRunOnPebbleDb(facts: StatusFacts): boolean {
+  const [pod] = podsWithoutPebbleDb(facts);
+  const { image: tooOld = valueOr(facts.statefulSet, undefined)?.image, createdAt: since = Infinity } =
+    pod ?? {};
+  return (
+    !facts.revisions.known ||
+    revisionsOn(facts, "pebbledb").some(
+      ({ image, createdAt }) => image !== tooOld && !hasFileStorage(tagOf(image)) && createdAt <= since,
+    )
+  );
+}
+
+/** Returns true if the release was installed with a version that has no file storage, and has never selected it with an older one. */
+export function neverHadFileStorage({ revisions }: StatusFacts): boolean {
+  const all = valueOr(revisions, []);
+  const couldUseFiles = all.some(
+    ({ image, storage = "file" }) => storage === "file" && !lacksFileStorage(tagOf(image)),
+  );
+  return all[0]?.number === 1 && lacksFileStorage(tagOf(all[0].image)) && !couldUseFiles;
+}
+
+/** Returns the storage type that the stack's config expects, or undefined once a step may have changed the storage. */
+export function assumedStore({ method, journal }: StatusFacts): string | undefined {
+  const isUntouched = journal.known && !journal.value.some(isEntryOf(["stop", "rollback-begin"]));
+  return isUntouched && method.sources.length === 1 ? method.sources[0] : undefined;
+}

@@ -1,0 +1,91 @@
+// Interprets the stores that were seen on the first server's volume: which one has the data, and where a database came from.
+import { posix } from "node:path";
+import { docsPath, kubectl, type Command } from "../../config/commands";
+import { storageName } from "../../openbao/sources";
+import type { SeenStore } from "../../server/volumeStores";
+import { clean } from "../../text/text";
+import { valueOr } from "../read/observed";
+import type { StatusFacts } from "../read/readStatusFacts";
+
+/** OpenBao's guide to PebbleDB begins by moving the file storage into this subfolder. */
+export const GUIDE_FOLDER = "file";
+
+/** Returns the stores on the volume, or undefined if it was not searched. */
+export function seenStores({ volumeStores }: StatusFacts): readonly SeenStore[] | undefined {
+  return valueOr(volumeStores, undefined)?.stores;
+}
+
+export function describeStore({ type, path }: Pick<SeenStore, "type" | "path">): string {
+  return `the ${type === "file" ? "file storage" : `${storageName(type)} store`} in ${clean(path)}`;
+}
+
+/** Returns the command with which users look for stores themselves. */
+export function lookForStores({ nextPod }: StatusFacts, pod: string): [string, Command] {
+  const root = valueOr(nextPod, undefined)?.volumeRoot ?? "/openbao/data";
+  return [
+    `Look at the volume yourself, and see ${docsPath("troubleshooting.md#the-store-is-in-another-folder")}:`,
+    kubectl(["exec", pod, "--", "find", root, "-maxdepth", "2"]),
+  ];
+}
+
+/**
+ * Returns the stores that may have the newest data. A copy replaces its file storage, unless that copy is unfinished, or no
+ * server has opened it and the config still selects file storage.
+ */
+export function currentStores(facts: StatusFacts): SeenStore[] {
+  const stores = seenStores(facts) ?? [];
+  const staysOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
+  const outdated = stores.flatMap((copy) => {
+    const originals = stores.filter(({ type, path }) => type === "file" && copy.copyOf.includes(path));
+    const isUnused = originals.some(({ isLocked }) => isLocked || (copy.isUnopened && staysOnFiles));
+    return isUnused ? [copy] : originals;
+  });
+  return stores.filter((store) => !outdated.includes(store));
+}
+
+/** Returns the store that an empty server should have opened, or undefined if there is none, or several could be meant. */
+export function missedStore(facts: StatusFacts): SeenStore | undefined {
+  const stores = currentStores(facts);
+  if (stores.length === 1) return stores[0];
+  const areAllFiles = stores.every(({ type }) => type === "file");
+  return (
+    stores.find((one) => isConfigured(facts, one)) ?? (areAllFiles ? usualOne(facts, stores) : undefined)
+  );
+}
+
+function isConfigured({ renderedStorage, nextPod }: StatusFacts, { type, path }: SeenStore): boolean {
+  return type === valueOr(renderedStorage, undefined) && path === valueOr(nextPod, undefined)?.storeFolder;
+}
+
+/** Among several file storages, those in other folders than the chart's and the guide's are taken for backups. */
+function usualOne({ volumeStores }: StatusFacts, files: readonly SeenStore[]): SeenStore | undefined {
+  const root = valueOr(volumeStores, undefined)?.root ?? "";
+  const at = (folder: string) => files.find(({ path }) => path === folder);
+  return at(root) ?? at(posix.join(root, GUIDE_FOLDER));
+}
+
+/**
+ * How the database of a running server relates to a file storage on the same volume.
+ * - `converted`: it is a copy of that storage, and has replaced it.
+ * - `unfinished`: it is a copy, but the storage still has the lock of `bao operator migrate`.
+ * - `new`: somebody has initialised it beside that storage.
+ */
+export type Origin =
+  | { readonly kind: "converted" | "unfinished" | "new"; readonly files: SeenStore }
+  | { readonly kind: "only-store" | "unknown" };
+
+export function originOf(facts: StatusFacts, storageType: string): Origin {
+  const stores = seenStores(facts);
+  if (stores === undefined) return { kind: "unknown" };
+  const ofType = stores.filter(({ type }) => type === storageType);
+  if (stores.length === ofType.length && ofType.length <= 1) return { kind: "only-store" };
+  const running = ofType.length === 1 ? ofType[0] : ofType.find((one) => isConfigured(facts, one));
+  const filesIn = (paths: readonly string[] = []) =>
+    stores.filter(({ type, path }) => type === "file" && paths.includes(path));
+  const [original] = filesIn(running?.copyOf);
+  if (original !== undefined)
+    return { kind: original.isLocked ? "unfinished" : "converted", files: original };
+  const unrelated = filesIn(running?.unrelatedTo);
+  const files = usualOne(facts, unrelated) ?? unrelated[0];
+  return files === undefined ? { kind: "unknown" } : { kind: "new", files };
+}

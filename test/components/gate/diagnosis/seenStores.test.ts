@@ -1,0 +1,162 @@
+import assert from "node:assert/strict";
+import { helmFixture, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
+import { empty, outdated, rendered } from "../../../support/fixtures/sickServers";
+import {
+  DELETE,
+  emptyOnPebbleDb,
+  FILES_AT_ROOT,
+  NEW_ON_PEBBLE,
+  NEW_STORE,
+  OLD,
+  onPebbleDb,
+  rollBackTo,
+  shown,
+  STATUS,
+  updated,
+  withVolume,
+} from "../../../support/fixtures/updatedServers";
+
+const MOVED = ["file", "./file"];
+const COPY = [
+  ["pebbledb", "./pebbledb"],
+  ["copy", "./pebbledb", "./file"],
+];
+const IN_POD = "kubectl -n openbao exec openbao-0 --";
+const MOVE_BACK = `${IN_POD} find /openbao/data/file -mindepth 1 -maxdepth 1 -exec mv -n -t /openbao/data '{}' '+'`;
+const SET_ASIDE = `${IN_POD} mv /openbao/data/pebbledb /openbao/data/.unused-pebbledb`;
+const GOES_BACK = /rollback|pin |return to the file storage/i;
+
+const emptyOnFiles = () => empty(updated(helmFixture(), OLD), "file");
+const converted = () => onPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE));
+
+describe("a server that has started empty because OpenBao's guide to PebbleDB was given up", () => {
+  it("gets its files moved back if they were only moved", async () => {
+    const { state, text, commands, problems } = await shown(withVolume(emptyOnFiles(), MOVED));
+    assert.deepEqual([state, problems, commands], ["empty", 1, [MOVE_BACK, DELETE, STATUS]]);
+    assert.match(text, /the data is in \/openbao\/data\/file.*DO NOT INITIALISE/);
+  });
+
+  it("also has a copy set aside that no server has opened", async () => {
+    const { commands } = await shown(withVolume(emptyOnFiles(), MOVED, ...COPY, ["unopened", "./pebbledb"]));
+    assert.deepEqual(commands, [SET_ASIDE, MOVE_BACK, DELETE, STATUS]);
+  });
+
+  it("also has the lock of an unfinished copy removed", async () => {
+    const { commands } = await shown(withVolume(emptyOnFiles(), MOVED, ["locked", "./file"], ...COPY));
+    const unlock = `${IN_POD} rm /openbao/data/file/core/_migration`;
+    assert.deepEqual(commands, [SET_ASIDE, unlock, MOVE_BACK, DELETE, STATUS]);
+  });
+
+  it("is led to the copy, and not to the outdated files, once a server has opened that copy", async () => {
+    const { text, commands } = await shown(withVolume(emptyOnFiles(), MOVED, ...COPY));
+    assert.match(text, /storage "pebbledb" \{ +path = "\/openbao\/data\/pebbledb".*2\.7 or later/);
+    assert.deepEqual(commands, [STATUS]);
+  });
+
+  it("is led to the Helm revision on PebbleDB if it was rolled back after the conversion", async () => {
+    const fixture = empty(updated(helmFixture(), OLD, NEW_ON_PEBBLE, OLD), "file");
+    assert.deepEqual((await shown(withVolume(fixture, MOVED, ...COPY))).commands, rollBackTo(2));
+  });
+
+  it("is taken back to file storage first if it was updated without a copy", async () => {
+    const fixture = withVolume(emptyOnPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE)), MOVED);
+    assert.deepEqual((await shown(fixture)).commands, rollBackTo(1));
+    const reverted = outdated(emptyOnPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE, OLD)));
+    assert.deepEqual((await shown(withVolume(reverted, MOVED))).commands, [MOVE_BACK, DELETE, STATUS]);
+  });
+});
+
+describe("an empty server whose volume was searched", () => {
+  const onPebble = () => emptyOnPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE));
+
+  it("is not told of any data if the volume has no store", async () => {
+    const { text } = await shown(withVolume(onPebble()));
+    assert.match(text, /No initialised store was found in \/openbao\/data/);
+    assert.doesNotMatch(text, /intact|old files|an update/);
+    assert.doesNotMatch(text, GOES_BACK);
+  });
+
+  it("gets the path of a store of its own type in another folder, and no older version", async () => {
+    const { text, commands } = await shown(withVolume(onPebble(), ["pebbledb", "./db"]));
+    assert.match(text, /storage "pebbledb" \{ +path = "\/openbao\/data\/db"/);
+    assert.deepEqual(commands, [STATUS]);
+    assert.doesNotMatch(text, GOES_BACK);
+  });
+
+  it("is warned that a file storage in an unusual folder may be a backup, which is not moved", async () => {
+    const { text, commands } = await shown(withVolume(emptyOnFiles(), ["file", "./backup"]));
+    assert.match(text, /only a backup.*path = "\/openbao\/data\/backup"/);
+    assert.deepEqual(commands, [STATUS]);
+  });
+
+  it("is led to the file storage at the root if a backup lies beside it", async () =>
+    assert.deepEqual(
+      (await shown(withVolume(onPebble(), FILES_AT_ROOT, ["file", "./backup"]))).commands,
+      rollBackTo(1),
+    ));
+
+  it("is told that the program cannot choose between unrelated stores", async () => {
+    const { text, commands } = await shown(withVolume(onPebble(), ...NEW_STORE));
+    assert.match(text, /file storage in \/openbao\/data and the PebbleDB store in .*cannot tell which/);
+    assert.deepEqual(commands, []);
+  });
+});
+
+describe("a server on an initialised PebbleDB store, after revisions on file storage", () => {
+  const HEALTHY = {
+    "its files were converted": [[MOVED, ...COPY], /was converted to PebbleDB from the file storage in/],
+    "it is at the volume's root": [[MOVED, ["pebbledb", "."], ["copy", ".", "./file"]], /was converted/],
+    "the old files were deleted": [[["pebbledb", "./pebbledb"]], /^(?!.*file storage in)/],
+    "the stores cannot be compared": [
+      [MOVED, ["pebbledb", "./pebbledb"]],
+      /cannot tell how they are related/,
+    ],
+    "the volume cannot be searched": [undefined, /cannot tell whether the store was converted/],
+  } as const;
+  for (const [name, [volume, says]] of Object.entries(HEALTHY)) {
+    const plant = (fixture: GateFixture) => Object.assign(fixture, { volume });
+
+    it(`is available, and is not sent back, if ${name}`, async () => {
+      const { state, text } = await shown(plant(converted()));
+      assert.equal(state, "available");
+      assert.match(text, says);
+      assert.doesNotMatch(text, GOES_BACK);
+    });
+
+    it(`is only told to unseal if it is sealed and ${name}`, async () => {
+      const fixture = plant(converted());
+      Object.assign(fixture.servers["openbao-0"]!, { health: 503 }).seal["sealed"] = true;
+      const { state, commands } = await shown(fixture);
+      assert.deepEqual([state, commands], ["sealed", ["npm run unseal -- prod"]]);
+    });
+  }
+
+  it("is told that secrets may be missing if the copy was not finished", async () => {
+    const { state, text } = await shown(withVolume(converted(), MOVED, ["locked", "./file"], ...COPY));
+    assert.equal(state, "second-store");
+    assert.match(text, /copy from the file storage in \/openbao\/data\/file was not finished/);
+    assert.doesNotMatch(text, /OLD unseal key/);
+  });
+
+  it("is told to undo a pending return to its outdated files", async () => {
+    const fixture = outdated(onPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE, OLD)));
+    const { state, commands } = await shown(withVolume(fixture, MOVED, ...COPY));
+    assert.deepEqual([state, commands], ["breaks-on-restart", rollBackTo(2)]);
+  });
+});
+
+describe("the search of the volume", () => {
+  it("shows that a Raft store which the user has copied after stage backup is no second store", async () => {
+    const fixture = withJournal(updated(helmFixture(), OLD, ["2.4.0", "raft"]), UNTIL_BACKUP);
+    fixture.servers["openbao-0"]!.seal["storage_type"] = "raft";
+    withVolume(fixture, FILES_AT_ROOT, ["raft", "."], ["copy", ".", "."]);
+    assert.equal((await shown(fixture)).state, "available");
+  });
+
+  it("does not run for a server on its file storage", async () =>
+    assert.deepEqual((await rendered(standaloneFixture()).readState()).volumeStores, {
+      known: true,
+      value: undefined,
+    }));
+});

@@ -1,0 +1,99 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { FIND_STORES, parseStores } from "../../../components/server/volumeStores";
+import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
+import { SHELL } from "../../support/jobScripts/jobScript";
+import { tempFolder } from "../../support/tempFolder";
+
+type Files = Record<string, string | Buffer>;
+
+const MOUNT = randomUUID();
+const within = (folder: string, files: Files): Files =>
+  Object.fromEntries(Object.entries(files).map(([name, content]) => [join(folder, name), content]));
+/** Stands in for a database file, which has the entries' names between binary data. */
+const database = (...names: string[]) =>
+  Buffer.concat(names.flatMap((name) => [randomBytes(500), Buffer.from(`\0${name}\0`)]));
+
+const FILE_STORAGE: Files = { "core/_keyring": "{}", [`logical/${MOUNT}/_db`]: "{}" };
+const EMPTY_PEBBLE: Files = Object.fromEntries(OPENBAO_2_7.pebbleDbFiles.map((name) => [name, ""]));
+const pebble = (mount: string): Files => ({
+  ...EMPTY_PEBBLE,
+  "000002.log": database("core/keyring", `logical/${mount}/db`),
+});
+
+function search(files: Files) {
+  const root = tempFolder("volume");
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), content);
+  }
+  const before = readdirSync(root, { recursive: true });
+  const { stdout } = spawnSync(SHELL[0]!, [...SHELL.slice(1), "-c", FIND_STORES, "sh", root], {
+    encoding: "utf8",
+  });
+  assert.deepEqual(readdirSync(root, { recursive: true }), before);
+  const folder = (path: string) => relative(root, path) || ".";
+  return parseStores(stdout, root).map(({ type, path, isLocked, isUnopened, copyOf, unrelatedTo }) =>
+    [
+      `${type} in ${folder(path)}`,
+      ...(isLocked ? ["locked"] : []),
+      ...(isUnopened ? ["unopened"] : []),
+      ...copyOf.map((one) => `copy of ${folder(one)}`),
+      ...unrelatedTo.map((one) => `unrelated to ${folder(one)}`),
+    ].join(", "),
+  );
+}
+
+describe("the search for stores on a volume", () => {
+  for (const folder of [".", "file", "raft", "a/b/c", "old store", "-x", "$(touch y)", "line\nbreak"])
+    it(`finds a file storage in the folder ${JSON.stringify(folder)}`, () =>
+      assert.deepEqual(search(within(folder, FILE_STORAGE)), [`file in ${folder}`]));
+
+  it("ignores databases that are not initialised, the guard file, and hidden folders", () =>
+    assert.deepEqual(
+      search({
+        ...within("pebbledb", EMPTY_PEBBLE),
+        ...within(".openbao-raft-migration/backup", FILE_STORAGE),
+        "raft/vault.db": database("config"),
+        "vault.db": "This file keeps a server from starting on Raft.",
+      }),
+      [],
+    ));
+
+  it("tells a copy of a file storage from a store that was initialised beside it", () =>
+    assert.deepEqual(
+      search({
+        ...within("file", FILE_STORAGE),
+        ...within("pebbledb", pebble(MOUNT)),
+        "vault.db": database("core/keyring", `logical/${randomUUID()}/db`),
+      }),
+      ["raft in ., unrelated to file", "file in file", "pebbledb in pebbledb, unopened, copy of file"],
+    ));
+
+  it("finds a copy at the volume's root that a server has opened, and whose table files shorten the names", () =>
+    assert.deepEqual(
+      search({
+        ...FILE_STORAGE,
+        CURRENT: "",
+        "MANIFEST-000001": "",
+        "OPTIONS-000007": "",
+        "000004.sst": database("keyring", `${MOUNT.slice(2)}/db`),
+      }),
+      ["file in .", "pebbledb in ., copy of ."],
+    ));
+
+  it("reports the lock of an unfinished copy, but not this program's fence file", () => {
+    const locked = { ...FILE_STORAGE, "core/_migration": "{}" };
+    assert.deepEqual(search(locked), ["file in ., locked"]);
+    assert.deepEqual(search({ ...locked, ".openbao-raft-migration/lock": "{}" }), ["file in ."]);
+  });
+
+  it("fails, and does not report an empty volume, if the output is cut off or a folder cannot be read", () => {
+    assert.throws(() => parseStores("", "/data"), /could not search \/data/);
+    assert.throws(() => parseStores("file\0.\0\0", "/data"), /could not search/);
+    assert.throws(() => parseStores("closed\0./file\0\0end\0\0\0", "/data"), /may not read \/data\/file/);
+  });
+});
