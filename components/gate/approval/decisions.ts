@@ -1,6 +1,7 @@
 // Words as questions those findings that need a decision from the user, and not a repair.
 import { z } from "zod";
 import { clean } from "../../text/text";
+import { configKey } from "../../config/configSchema";
 import type { Row } from "../checks/check";
 import type { Gate } from "../evaluate";
 import { shownRows } from "../findingLines";
@@ -30,25 +31,49 @@ export type Decision = z.infer<typeof decisionSchema>;
 
 /** The checks that fail if the cluster has no room for the followers. */
 const ROOM_CHECKS: readonly string[] = ["nodes-for-replicas", "free-volumes", "followers-quota"];
+const RECLAIM_CHECK = "reclaim-policy";
+const REHEARSAL_CHECK = "rehearsal-evidence";
 
 /**
- * Returns the decisions that would remove findings which block this run. There are none while a more basic problem
- * hides those findings, while the cluster cannot be read, or during an outage.
+ * Returns the decisions that together remove all findings which block this run. There are none while any other finding
+ * blocks it, because a yes would then change something for a migration that may never start.
  */
 export function decisionsOf(gate: Gate): Decision[] {
-  const { report, state } = gate;
+  const { config, report, state } = gate;
   if (report.unhealthy !== undefined || report.isGuessed === true || report.blind !== undefined) return [];
   if (isDown(state)) return [];
-  const failed = shownRows(report).filter(({ outcome }) => outcome === "FAIL");
-  return [oneNode, retainVolume, noRehearsal].flatMap((decide) => decide(failed, gate) ?? []);
+  const blocking = shownRows(report).filter(({ outcome }) => outcome === "FAIL" || outcome === "UNKNOWN");
+  const failed = blocking.filter(({ outcome }) => outcome === "FAIL");
+  const decisions = [oneNode, retainVolume, noRehearsal].flatMap((decide) => decide(failed, gate) ?? []);
+  const curesRows = blocking.every((row) => decisions.some(({ id }) => cures(id, row, gate)));
+  // The decision about the rehearsal renews its own expired waiver.
+  const waiver = config.waivers.findIndex(({ check }) => check === REHEARSAL_CHECK);
+  const renews = decisions.some(({ id }) => id === "no-rehearsal");
+  const curesConfig = report.config.every(({ key }) => renews && key === configKey(`waivers[${waiver}]`));
+  return curesRows && curesConfig ? decisions : [];
 }
 
-function oneNode(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
+function cures(decision: Decision["id"], { check }: Row, { config, state, report }: Gate): boolean {
+  const withOneNode = { ...config, stage: report.goal ?? config.stage, replicas: 1 };
+  switch (decision) {
+    case "one-node":
+      return (
+        check.followersOnly === true ||
+        ["pass", "not-applicable"].includes(check.judge(state, withOneNode).verdict)
+      );
+    case "retain-volume":
+      return check.id === RECLAIM_CHECK;
+    case "no-rehearsal":
+      return check.id === REHEARSAL_CHECK;
+  }
+}
+
+function oneNode(failed: readonly Row[], gate: Gate): Decision | undefined {
+  const { config, state } = gate;
   const rows = failed.filter(({ check }) => ROOM_CHECKS.includes(check.id));
-  const passesAlone = ({ check }: Row): boolean =>
-    check.followersOnly === true || check.judge(state, { ...config, replicas: 1 }).verdict === "pass";
+  const passesAlone = rows.every((row) => cures("one-node", row, gate));
   // A server that is on Raft already gains nothing from a run that adds no node.
-  if (rows[0] === undefined || !rows.every(passesAlone) || isDataMigrated(state) || state.method.keepsStore)
+  if (rows[0] === undefined || !passesAlone || isDataMigrated(state) || state.method.keepsStore)
     return undefined;
   return {
     id: "one-node",
@@ -60,7 +85,7 @@ function oneNode(failed: readonly Row[], { config, state }: Gate): Decision | un
 
 function retainVolume(failed: readonly Row[], { config, state, report }: Gate): Decision | undefined {
   const claim = valueOr(state.claims, []).find(({ name }) => name === `data-${config.release}-0`);
-  if (claim === undefined || !failed.some(({ check }) => check.id === "reclaim-policy")) return undefined;
+  if (claim === undefined || !failed.some(({ check }) => check.id === RECLAIM_CHECK)) return undefined;
   return {
     id: "retain-volume",
     text: `Deleting the claim ${config.namespace}/${clean(claim.name)} would also delete the volume with your secrets. With the reclaim policy Retain, the volume would stay.`,
@@ -75,8 +100,7 @@ function retainVolume(failed: readonly Row[], { config, state, report }: Gate): 
 }
 
 function noRehearsal(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
-  const check = "rehearsal-evidence";
-  const row = failed.find((one) => one.check.id === check);
+  const row = failed.find((one) => one.check.id === REHEARSAL_CHECK);
   if (row === undefined || config.rehearsal.throwAway) return undefined;
   const hasTrial = state.method.fromFileStorage && !isDataMigrated(state);
   const risk = hasTrial
@@ -87,6 +111,6 @@ function noRehearsal(failed: readonly Row[], { config, state }: Gate): Decision 
     whyRehearse: row.judgement.found,
     text: `${risk} A yes records a waiver.`,
     question: hasTrial ? "Go on with only the trial on a copy?" : "Go on without a rehearsal?",
-    effect: { config: waiverValues(check, "Decided at the terminal", config, state.takenAt) },
+    effect: { config: waiverValues(REHEARSAL_CHECK, "Decided at the terminal", config, state.takenAt) },
   };
 }

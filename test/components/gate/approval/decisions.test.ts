@@ -5,6 +5,7 @@ import { blocks } from "../../../../components/gate/report";
 import {
   configOf,
   raftFixture,
+  SECRET,
   standaloneFixture,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
@@ -60,12 +61,20 @@ describe("the decisions that a preview offers to the user", () => {
   });
 
   it("add a waiver after the config's existing waivers, instead of replacing them", async () => {
-    const waivers = [{ check: "plaintext-listener", reason: "The mesh encrypts", expires: "2020-01-01" }];
+    const waivers = [{ check: "plaintext-listener", reason: "The mesh encrypts", expires: "2026-12-01" }];
     const [decision] = decisionsOf(await gateOf(standaloneFixture(), { waivers }));
     assert.match(
       JSON.stringify(decision!.effect),
       /^\{"config":\{"waivers\[1\]\.check":"rehearsal-evidence"/,
     );
+  });
+
+  it("renew an expired waiver of the rehearsal, but are empty while another waiver has expired", async () => {
+    const expired = (check: string) => ({
+      waivers: [{ check, reason: "Decided earlier", expires: "2020-01-01" }],
+    });
+    assert.deepEqual(await asked(standaloneFixture(), expired("rehearsal-evidence")), ["no-rehearsal"]);
+    assert.deepEqual(await asked(standaloneFixture(), expired("plaintext-listener")), []);
   });
 
   it("do not include a migration to one node if no node can run a server, or if the server is already on Raft", async () => {
@@ -82,6 +91,25 @@ describe("the decisions that a preview offers to the user", () => {
   it("do not include the question about a rehearsal if the configured delivery does not fit the cluster", async () => {
     assert.deepEqual(await asked(standaloneFixture(), { delivery: "flux" }), ["no-rehearsal"]);
     assert.deepEqual(await asked(standaloneFixture(), { delivery: "helm" }), []);
+  });
+
+  const REFUSALS = {
+    "the source is on PostgreSQL": { storage_type: "postgresql" },
+    "the source is on PebbleDB": { storage_type: "pebbledb", version: "2.7.4" },
+    "the source's version has to be upgraded first": { version: "2.5.0" },
+    "the migration method does not fit the storage": { storage_type: "raft" },
+  };
+  for (const [refusal, seal] of Object.entries(REFUSALS))
+    it(`are empty if ${refusal}`, async () => {
+      const fixture = withPolicy(cordoned(standaloneFixture(), 1, 2), "Delete");
+      Object.assign(fixture.servers["openbao-0"]!.seal, seal);
+      assert.deepEqual(await asked(fixture), []);
+    });
+
+  it("are empty while any finding that no decision removes blocks the run", async () => {
+    const fixture = withPolicy(standaloneFixture(), "Delete");
+    fixture.kube.drop(SECRET);
+    assert.deepEqual(await asked(fixture), []);
   });
 
   it("are empty while the cluster cannot be read", async () => {
