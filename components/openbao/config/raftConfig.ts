@@ -6,8 +6,8 @@ import {
   field,
   isMap,
 } from "./configBlocks";
-import { hclItems, type HclItem, type HclObject } from "./hclBlocks";
-import { keyName } from "./hclLiteral";
+import { hclItems, type HclItem } from "./hclBlocks";
+import { appendToBlock, applyEdits, attributeEdit, newlineOf, quoteHcl, type Edit } from "./hclEdits";
 import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting";
 import { clusterListeners } from "./clusterAddress";
 import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
@@ -60,12 +60,6 @@ export function retunedConfig(source: ServerConfig, options: RaftConfigOptions):
   return addsCache ? [text.trimEnd(), DISABLE_CACHE_LINE, ""].join(newlineOf(text)) : text;
 }
 
-interface Edit {
-  readonly start: number;
-  readonly end: number;
-  readonly text: string;
-}
-
 function storageEdit(
   source: string,
   targets: readonly Readonly<Record<string, string>>[],
@@ -89,40 +83,6 @@ function storageEdit(
 function listenerEdits(source: string, { keepsClusterAddress }: RaftConfigOptions): Edit[] {
   return clusterListeners(source, keepsClusterAddress).map(({ block, address }) =>
     attributeEdit(source, block, "cluster_address", address),
-  );
-}
-
-/** Returns an edit that sets an attribute of a block to a text. */
-function attributeEdit(source: string, block: ConfigBlock, key: string, value: string): Edit {
-  const old = block.body!.items.find(({ keys }) => keyName(source, keys[0]!).toLowerCase() === key);
-  if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${value}"` };
-  return appendToBlock(source, block.body!, [`${key} = "${value}"`]);
-}
-
-/**
- * Returns an edit that inserts lines before the block's closing brace, indented like the block's first item.
- */
-function appendToBlock(source: string, body: HclObject, lines: readonly string[]): Edit {
-  const newline = newlineOf(source);
-  const close = body.end - 1;
-  const closeLine = source.lastIndexOf("\n", close) + 1;
-  const outer = /^[ \t]*/.exec(source.slice(source.lastIndexOf("\n", body.start) + 1))![0];
-  const first = body.items[0];
-  const lead =
-    first === undefined ? "" : source.slice(source.lastIndexOf("\n", first.start) + 1, first.start);
-  const inner = lead !== "" && /^[ \t]+$/.test(lead) ? lead : `${outer}  `;
-  const text = lines.map((line) => `${inner}${line}${newline}`).join("");
-  const alone = closeLine > body.start && /^[ \t]*$/.test(source.slice(closeLine, close));
-  if (alone) return { start: closeLine, end: closeLine, text };
-  const gap = /[ \t]*$/.exec(source.slice(body.start + 1, close))![0].length;
-  return { start: close - gap, end: close, text: `${newline}${text}${outer}` };
-}
-
-function applyEdits(source: string, edits: readonly Edit[]): string {
-  const ordered = [...edits].sort((a, b) => b.start - a.start);
-  return ordered.reduce(
-    (text, { start, end, text: put }) => text.slice(0, start) + put + text.slice(end),
-    source,
   );
 }
 
@@ -151,18 +111,6 @@ function disablesCache(source: ServerConfig, options: RaftConfigOptions): boolea
 
 function findItem(source: string, block: ConfigBlock): HclItem {
   return hclItems(source).find((item) => item.value.start === block.body!.start)!;
-}
-
-function newlineOf(source: string): string {
-  return source.includes("\r\n") ? "\r\n" : "\n";
-}
-
-/**
- * Quotes a value for HCL. Control characters need no escaping, because retryJoin.ts rejects addresses and
- * paths that contain them.
- */
-function quoteHcl(value: string): string {
-  return `"${value.replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"`;
 }
 
 /**
