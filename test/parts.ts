@@ -65,7 +65,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
     command: [
       "env",
       `${ALL_DEAD_ENDS}=1`,
-      ...mocha("test/invariants/deadEnds.test.ts", ...ISOLATED, ...IN_MEMORY),
+      ...mocha("test/invariants/@(deadEnds|raftSourceDeadEnds).test.ts", ...ISOLATED, ...IN_MEMORY),
     ],
   },
 ];

@@ -38,14 +38,15 @@ export const MODE_DEFAULTS: HelmValues = helmValues({
  * Returns the Helm values that switch the chart to Raft.
  * @param config the server config, which may be a Pulumi output
  * @param replicas left out of the values if it is undefined
+ * @param keepsNodeId true for a node that exists already. With its pod's name as a new id, it could no longer lead.
  */
-export function raftValues(config: unknown, replicas?: number): HelmValues {
+export function raftValues(config: unknown, replicas?: number, keepsNodeId = false): HelmValues {
   return helmValues({
     [VALUES.standaloneEnabled]: false,
     [VALUES.haEnabled]: true,
     ...(replicas !== undefined && { [VALUES.replicas]: replicas }),
     [VALUES.raftEnabled]: true,
-    [VALUES.setNodeId]: true,
+    ...(!keepsNodeId && { [VALUES.setNodeId]: true }),
     [VALUES.raftConfig]: config,
   });
 }

@@ -1,9 +1,10 @@
+import { isDeepStrictEqual } from "node:util";
 import { chartConfig } from "../openbao/config/chartConfig";
 import { readJoinRoute } from "../openbao/config/joinRoute";
 import type { RaftTuning } from "../openbao/config/retryJoin";
 import { sourceStorage } from "../openbao/config/serverConfig";
 import { deployedOptions } from "../openbao/config/deployedOptions";
-import { containsCredential, standaloneConfig } from "../openbao/config/targetValues";
+import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/config/targetValues";
 import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
 import { refusal } from "../run/landRefusal";
@@ -39,8 +40,7 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
 
 /**
  * Returns the file's content with the Helm values switched to Raft. The rest of the file is preserved byte
- * for byte. If the file already selects Raft, only the values of stage replicas change: the other settings,
- * including those left to the chart's defaults, are the user's, and the existing Raft server runs with them.
+ * for byte. If the file already has the Raft config with which the servers run, only the values of stage replicas change.
  * @throws LandRefusal or ServerConfigError, with file and line, if the file's structure is not supported.
  */
 export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions): string {
@@ -49,7 +49,7 @@ export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions)
   const edits = raftEdits(values, options, location);
   const placed = edits.map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
   const edited = yamlEdit(source, options.file, index, placed);
-  return selectsRaft(values, options)
+  return keepsValues(values, options)
     ? edited
     : removeStandaloneConfig(edited, options.file, index, valuesPrefix);
 }
@@ -64,13 +64,13 @@ export function raftEdits(
   location: string,
 ): YamlEdit[] {
   const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
-  if (selectsRaft(values, options)) return [...replicaEdits(values, options), ...services];
+  if (keepsValues(values, options)) return [...replicaEdits(values, options), ...services];
   return [
     scalarEdit(VALUES.standaloneEnabled, false),
     scalarEdit(VALUES.haEnabled, true),
     ...replicaEdits(values, options),
     scalarEdit(VALUES.raftEnabled, true),
-    scalarEdit(VALUES.setNodeId, true),
+    ...(options.keepsStore === true ? [] : [scalarEdit(VALUES.setNodeId, true)]),
     ...configEdits(values, options, location),
     ...services,
   ];
@@ -101,9 +101,11 @@ function replicaEdits(values: object, options: HelmReleaseEditOptions): YamlEdit
 
 function configEdits(values: object, options: HelmReleaseEditOptions, line: string): YamlEdit[] {
   const present = valueIn(values, VALUES.raftConfig);
-  const source = standaloneConfig(values);
-  if (source === undefined && isRaft(present)) return [];
-  const { runningConfig } = options;
+  const { runningConfig, keepsStore = false, referred } = options;
+  const isInModeHa = keepsStore && enablesRaft(merged(record(referred), record(values)));
+  const source = isInModeHa ? haRaftConfig(values) : standaloneConfig(values);
+  if (source === undefined && isRaft(present) && !keepsStore) return [];
+  if (isInModeHa && isDeepStrictEqual(source, runningConfig)) return [];
   const asRunning = {
     ...options,
     ...readJoinRoute(runningConfig, options.release),
@@ -134,9 +136,10 @@ function requireRunningConfig({ runningConfig }: HelmReleaseEditOptions, line: s
   );
 }
 
-function selectsRaft(own: Record<string, unknown>, { referred }: HelmReleaseEditOptions): boolean {
-  const values = merged(record(referred), own);
-  return enablesRaft(values) && isRaft(valueIn(values, VALUES.raftConfig));
+/** Returns true if the file needs only the values of stage replicas. A single Raft node also needs those for a cluster. */
+function keepsValues(own: Record<string, unknown>, options: HelmReleaseEditOptions): boolean {
+  const values = merged(record(options.referred), own);
+  return options.keepsStore !== true && enablesRaft(values) && isRaft(valueIn(values, VALUES.raftConfig));
 }
 
 function isRaft(config: unknown): boolean {

@@ -29,6 +29,8 @@ export type PlannedConfig = Pick<MigrationConfig, "release" | "namespace" | "rep
   readonly referred?: unknown;
   readonly override?: LandPlan["override"];
   readonly serviceValues?: LandPlan["serviceValues"];
+  /** True if this program has derived the values of a server that was one Raft node. @default false */
+  readonly keepsStore?: boolean;
 };
 
 /** Returns the fields of a `LandPlan` that identify the file with the release's Helm values. */
@@ -67,6 +69,7 @@ export function landPlan(
     override,
     serviceValues = [],
     helmRelease,
+    keepsStore = false,
   }: PlannedConfig,
   policies: readonly RaftPolicyObject[],
 ): LandPlan {
@@ -89,7 +92,7 @@ export function landPlan(
     ...(networkPolicy !== undefined && { networkPolicy: { file: networkPolicy, objects: policies } }),
     // A single node violates any replica minimum, so it keeps its exemption.
     ...(replicaFloor !== undefined && replicas > 1 && { replicaFloor }),
-    raft: { ...raftTiming(performanceMultiplier), ...joinTrust(tls) },
+    raft: { ...raftTiming(performanceMultiplier), ...joinTrust(tls), ...(keepsStore && { keepsStore }) },
   };
 }
 

@@ -2,7 +2,7 @@
 // and not derived from the file again, because Argo CD reports any difference in the rendered config as OutOfSync.
 import { isDeepStrictEqual } from "node:util";
 import { isMap } from "../cluster/fields";
-import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/config/targetValues";
+import { containsCredential, haRaftConfig, singleServerConfig } from "../openbao/config/targetValues";
 import type { ValuesOverride } from "../release/landing";
 import { refusal } from "../run/landRefusal";
 import { onlyDocument } from "./releaseDocument";
@@ -75,7 +75,7 @@ function editValues(file: YamlFile, index: number, above: YamlPath, override: Va
 
 /** The running config may have got its credential from another file, which is perhaps encrypted. */
 function refuseNewCredential(present: unknown, line: string): void {
-  const own = standaloneConfig(present);
+  const own = singleServerConfig(present, true);
   // A template may take the credential from elsewhere.
   if (own !== undefined && containsCredential(own) && !JSON.stringify(own).includes("{{")) return;
   throw refusal(

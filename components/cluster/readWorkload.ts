@@ -11,7 +11,7 @@ import {
 import { at, booleanAt, bytesOf, isMap, labelsAt, listAt, nameOf, numberAt, textAt, textsAt } from "./fields";
 import { hookDelay, type HookDelay } from "./postStartHook";
 import { readinessRejectsSealed } from "./readinessProbe";
-import { restartControllers } from "./restartMarkers";
+import { restartControllers, restartsWithConfig } from "./restartMarkers";
 import { selectorMatchesLabels } from "./selector";
 import { isFromVaultChart, serverContainer, serverToken } from "./serverContainer";
 import { updateStrategyOf } from "./updateStrategy";
@@ -46,6 +46,8 @@ export interface StatefulSetView {
   readonly updateStrategy: string;
   /** Controllers such as Reloader, which change the pod template when a ConfigMap or Secret changes. */
   readonly restartControllers: readonly string[];
+  /** True if Kubernetes replaces the pods whenever the chart renders another server config. */
+  readonly restartsWithConfig: boolean;
   readonly isFromVaultChart: boolean;
   readonly podManagementPolicy: string;
   readonly serviceName: string;
@@ -162,6 +164,7 @@ export function statefulSetView(live: unknown): StatefulSetView {
     updateRevision: textAt(object, "status", "updateRevision") ?? "",
     updateStrategy: updateStrategyOf({ spec }),
     restartControllers: restartControllers(object),
+    restartsWithConfig: restartsWithConfig(object),
     isFromVaultChart: isFromVaultChart(pod),
     podManagementPolicy: textAt(spec, "podManagementPolicy") ?? "OrderedReady",
     serviceName: textAt(spec, "serviceName") ?? "",

@@ -1,6 +1,7 @@
 // Reloader, Wave and `kubectl rollout restart` make a workload restart by writing a checksum or a timestamp into its pod
 // template. Such a marker changes the template's revision, but not what the server does.
 import { at, labelsAt, listAt, textAt } from "./fields";
+import { mayReplacePods } from "./updateStrategy";
 
 /**
  * Matches the environment variables that OpenBao, its seals or the Go runtime read. They are never restart
@@ -63,4 +64,15 @@ export function restartControllers(statefulSet: unknown): string[] {
   return Object.entries(CONTROLLERS)
     .filter(([, sign]) => names.some((name) => sign.test(name)))
     .map(([controller]) => controller);
+}
+
+/** Returns the checksum of the server config, which the chart puts on a pod and its template if the values ask for it. */
+export function configChecksumOf(pod: unknown): string | undefined {
+  const annotations = Object.entries(labelsAt(pod, "metadata", "annotations"));
+  return annotations.find(([name]) => name.endsWith("/config-checksum"))?.[1];
+}
+
+/** Returns true if Kubernetes replaces the StatefulSet's pods whenever the chart renders another server config. */
+export function restartsWithConfig(statefulSet: unknown): boolean {
+  return mayReplacePods(statefulSet) && configChecksumOf(at(statefulSet, "spec", "template")) !== undefined;
 }

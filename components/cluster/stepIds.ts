@@ -13,6 +13,7 @@ const ROLLBACK_STEPS: readonly string[] = [
   "rollback-trial",
   "rollback-one-voter",
   "rollback-one-node",
+  "rollback-former-values",
   "rollback-ask-values",
   "rollback-key",
   "rollback-stop",

@@ -89,16 +89,16 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
   // With the migration methods restore and reseed, the config does not show whether the old server had file
   // storage. The preflight check rollback-file-data finds that out.
   rule(["rollback", "carry"], ({ rollback, carry }) => {
-    const { keepsStore, fromFileStorage } = MIGRATION_METHODS[carry];
-    if (!(rollback === true && keepsStore) && !(rollback === "keep-writes" && !fromFileStorage)) return [];
+    const { keepsStore, startsEmpty } = MIGRATION_METHODS[carry];
+    if (!(rollback === true && keepsStore) && !(rollback === "keep-writes" && startsEmpty)) return [];
     return [
       {
         key: "rollback",
         found: `${rollback}, but carry is ${carry}`,
         expected:
           rollback === true
-            ? "false or one-node, because the server was already on Raft, and has no file storage to go back to [F80]"
-            : "another rollback mode, because keep-writes is only possible if the data was copied from file storage (the config key carry set to migrate) [F80]",
+            ? "false or keep-writes, because the server was already on Raft, and has no file storage to go back to [F80]"
+            : "another rollback mode, because keep-writes is only possible with the migration methods migrate and none [F80]",
         fix: [
           `${docsPath("rollback.md")} lists the rollback modes of each migration method. The mode one-node keeps every write:`,
           setConfig({ rollback: "one-node" }),

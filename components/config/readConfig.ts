@@ -11,6 +11,7 @@ import {
 import { sanitizeLengths, describeRedacted, formatValue } from "./configValue";
 import { type MigrationConfig, configKey, configSchema } from "./configSchema";
 import type { ConfigFinding } from "./configRule";
+import { MIGRATION_METHODS } from "./migrationMethod";
 import { typedValue } from "./typedValue";
 import type { z } from "zod";
 import { knownKeys, formatConfigPath } from "./configPath";
@@ -56,8 +57,14 @@ export function parseConfig(raw: Readonly<Record<string, unknown>>): ConfigResul
     ...issues.flatMap((issue) => schemaFindings(issue, values)),
     ...faults.map((fault) => ({ ...fault, key: configKey(fault.key) })),
   ];
-  if (parsed.success && findings.length === 0) return { ok: true, config: parsed.data };
+  if (parsed.success && findings.length === 0) return { ok: true, config: withOwnRollback(parsed.data) };
   return { ok: false, findings, raw };
+}
+
+/** A server that was one Raft node has only one rollback: it returns to that node, which keeps every write. */
+function withOwnRollback(config: MigrationConfig): MigrationConfig {
+  const isSame = config.rollback === "keep-writes" && MIGRATION_METHODS[config.carry].keepsStore;
+  return isSame ? { ...config, rollback: "one-node" } : config;
 }
 
 /**

@@ -13,7 +13,7 @@ export const rollbackSchema = z
   .literal([false, true, ...WRITE_KEEPING_MODES])
   .default(false)
   .describe(
-    "rolls the migration back instead of continuing it: keep-writes (to file storage, keeping every write), one-node (to one node on Raft, keeping every write), or true (to the file storage as it was at the cutover, losing all later writes)",
+    "rolls the migration back instead of continuing it: keep-writes (to the single server as it was, keeping every write), one-node (to one node on Raft, keeping every write), or true (to the file storage as it was at the cutover, losing all later writes)",
   );
 
 /**

@@ -225,6 +225,15 @@ export function guardJob({ podTimeoutSeconds }: Timeouts, guard: Guard, node?: s
   };
 }
 
+/** Describes the Job that saves the id of the running Raft node in its store's folder. */
+export function nodeIdJob(
+  { podTimeoutSeconds }: Timeouts,
+  { id = "", node, env }: Pick<NodeJob, "node" | "env"> & { readonly id?: string },
+): NodeJob {
+  const timeoutSeconds = podTimeoutSeconds;
+  return { name: "openbao-raft-node-id", script: "nodeId.sh", files: { id }, env, timeoutSeconds, node };
+}
+
 /**
  * Garbage collector settings for `bao operator migrate`, which spends a fifth of its time on garbage
  * collection with Go's defaults. They let the heap grow to five times the live data, unless that exceeds the

@@ -47,6 +47,7 @@ const SNAPSHOT: Where = (method) => method.usesSnapshot;
 const FROM_FILE: Where = (method) => method.fromSnapshotFile;
 const SOURCE: Where = (method) => !method.fromSnapshotFile;
 const STOPPED: Where = (method) => !method.keepsStore;
+const KEPT: Where = (method) => method.keepsStore;
 const EMPTY: Where = (method) => method.startsEmpty;
 const RESTORED: Where = (method) => method.startsEmpty && method.usesSnapshot;
 const FINAL: Where = (method) => method.finalSnapshot;
@@ -59,6 +60,7 @@ const SAME: Where = (method) => method.fromFileStorage || method.finalSnapshot;
 const REPEATED = { inStop: "repeated" } as const;
 const OUTAGE = { inStop: "outage" } as const;
 const TO_FILES = { rollbackModes: TO_FILE_STORAGE };
+const ONE_NODE = { rollbackModes: ["one-node"] } as const;
 
 /** Returns the option for a step that runs only if the config meets a condition. */
 function onlyIf(label: string, isMet: (config: MigrationConfig) => boolean): Options {
@@ -95,6 +97,8 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
   ],
   cutover: [
     ["pause",                "pause",             "",     EVERY,    "I1 I8 I38 F5 F53 F54"],
+    ["prepare-node",         "prepareNode",       "keys", KEPT,     "I15 F105 F114"],
+    ["raft-values",          "applyNodeValues",   "keys", KEPT,     "I29 I35 F54 F112"],
     ["inventory-cutover",    "cutoverInventory",  "keys", SOURCE,   "F23", REPEATED],
     // Repeated, because the store may have been rekeyed between the two stages.
     ["key-proof-cutover",    "keyProof",          "keys", FILES,    "F24 F26 F33", REPEATED],
@@ -169,7 +173,8 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["rollback-trial",       "rollbackTrial",     "keys", FILES,    "F23 F33 F67", { rollbackModes: ["keep-writes"] }],
     ["rollback-one-voter",   "rollbackOneVoter",  "keys", EVERY,    "F27 F67 F70", { rollbackModes: WRITE_KEEPING_MODES }],
     // In rollback mode one-node, this step records the end of the rollback in the journal.
-    ["rollback-one-node",    "rollbackOneNode",   "keys", EVERY,    "I33 I35 F54", { rollbackModes: ["one-node"] }],
+    ["rollback-one-node",    "rollbackOneNode",   "keys", STOPPED,  "I33 I35 F54", ONE_NODE],
+    ["rollback-former-values", "rollbackFormerValues", "keys", KEPT, "I33 I35 F54", ONE_NODE],
     ["rollback-ask-values",  "rollbackAskValues", "",     FILES,    "F40 F53 F67", { ...TO_FILES, ...IF_EXTERNAL }],
     // Migration method migrate does not need this step, because step key-proof has already tested its key.
     ["rollback-key",         "rollbackKey",       "keys", EMPTY,    "F24 F26 I18", TO_FILES],
@@ -184,9 +189,11 @@ const PLAN: Readonly<Record<PlanStage, readonly RegisteredLine[]>> = {
     ["rollback-compare",     "rollbackCompare",   "keys", EVERY,    "F23 F67", TO_FILES],
     // This step records the end of the rollback in the journal. The steps after it only prepare another
     // migration, or wait for Git.
-    ["rollback-resume",      "rollbackResume",    "",     EVERY,    "I1 F53 F69", TO_FILES],
+    ["rollback-resume",      "rollbackResume",    "",     STOPPED,  "I1 F53 F69", TO_FILES],
+    ["rollback-resume",      "rollbackResume",    "",     KEPT,     "I1 F53 F69", ONE_NODE],
     ["rollback-set-aside-N", "rollbackSetAside",  "",     EVERY,    "I32 I33 F68"],
-    ["rollback-flux",        "rollbackFlux",      "",     EVERY,    "I1 F53 F69", TO_FILES],
+    ["rollback-flux",        "rollbackFlux",      "",     STOPPED,  "I1 F53 F69", TO_FILES],
+    ["rollback-flux",        "rollbackFlux",      "",     KEPT,     "I1 F53 F69", ONE_NODE],
   ],
 };
 

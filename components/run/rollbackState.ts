@@ -7,7 +7,7 @@ import {
   type JournalEntry,
 } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
-import type { MigrationMethod } from "../config/migrationMethod";
+import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMethod";
 import type { RollbackMode } from "../config/rollbackMode";
 import { docsPath, rollback } from "../config/commands";
 import type { Obstacle } from "./step";
@@ -147,11 +147,12 @@ export function firstHasEveryWrite(entries: readonly JournalEntry[]): boolean {
  */
 export function isRolledBack(
   entries: readonly JournalEntry[],
-  { rollback, replicas }: MigrationConfig,
+  { rollback, replicas, carry }: MigrationConfig,
 ): boolean {
+  const staysPaused = rollback === "one-node" && !MIGRATION_METHODS[carry].keepsStore;
   const lastOneNodeStep = replicas > 1 ? (`rollback-set-aside-${replicas - 1}` as const) : ONE_NODE_END;
   const last = entries.findLastIndex(
-    isEntryOf([rollback === "one-node" ? lastOneNodeStep : "rollback-flux"], "done", "found"),
+    isEntryOf([staysPaused ? lastOneNodeStep : "rollback-flux"], "done", "found"),
   );
   return rollback !== false && last > entries.findLastIndex(isForward) && !phaseOf(entries).isRollingBack;
 }

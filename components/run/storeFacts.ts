@@ -10,6 +10,8 @@ export interface StoreFacts {
   readonly cachesTransitKeys?: boolean;
   /** True if no server has started on Raft yet, so that an existing Raft config may still get the settings above. */
   readonly isBeforeCopy?: boolean;
+  /** True if the store is that of a Raft node, which stays in place. @default false */
+  readonly keepsStore?: boolean;
 }
 
 /** Returns what the last inventory of the old server has recorded. Releases up to 1.2.0 recorded nothing. */

@@ -21,6 +21,7 @@ const WAITS_FOR_PEOPLE: readonly string[] = [
   "trial",
   "trial-cutover",
   "ask-raft-values",
+  "raft-values",
   "ask-replicas",
   "rollback-trial",
   "rollback-ask-values",

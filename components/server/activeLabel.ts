@@ -1,6 +1,6 @@
 // Once the Helm values select Raft, the chart routes its Ingress, its routes and the UI Service to the pod
-// that is labelled as active. A server on file storage never sets that label on itself, so this program sets
-// it until that server is stopped.
+// that is labelled as active. A server on file storage never sets that label on itself, nor does a Raft node
+// without service registration, so this program sets it until that server is stopped.
 import type { PlannedWrite } from "../cluster/dryRun";
 import { KubeError } from "../cluster/kubeClient";
 import { podsPath } from "../cluster/paths";
@@ -22,13 +22,15 @@ export function activeLabelWrite(release: string, value: "true" | null = "true")
 }
 
 /**
- * Sets or removes the active label on a server that runs on file storage. If the API server rejects the
+ * Sets or removes the active label on the single server. If the API server rejects the
  * patch, this is only logged, because one of three things is true: the preflight gate reported the problem
  * and the user waived it, no client needs the label, or the migration is in progress and must finish.
  */
 export async function labelActive(ctx: StepContext, state: ServerState, active: boolean): Promise<void> {
   const isLabelled = state.pod0?.metadata?.labels?.[ACTIVE_LABEL] === "true";
-  if (state.status0?.storageType !== "file" || isLabelled === active) return;
+  const isSoleNode = ctx.input.method.keepsStore && state.status0?.sealed === false;
+  const mayChange = state.status0?.storageType === "file" || (isSoleNode && active);
+  if (!mayChange || isLabelled === active) return;
   const { namespace, release } = ctx.input;
   const { patch } = activeLabelWrite(release, active ? "true" : null);
   try {
@@ -37,7 +39,7 @@ export async function labelActive(ctx: StepContext, state: ServerState, active: 
     if (!(error instanceof KubeError) || ![400, 403, 404, 422].includes(error.status)) throw error;
     const command = kubectl(["label", "pod", `${release}-0`, `${ACTIVE_LABEL}${active ? "=true" : "-"}`]);
     const effect = active
-      ? `Service ${activeService(release)} has no endpoint until the server runs on Raft`
+      ? `Service ${activeService(release)} has no endpoint until the server has restarted`
       : `the pod keeps the label ${ACTIVE_LABEL}`;
     ctx.log(
       `the label of ${release}-0 could not be changed (HTTP ${error.status}), so ${effect}. To change it yourself:`,
@@ -51,6 +53,6 @@ export async function labelActive(ctx: StepContext, state: ServerState, active: 
  * even if the values for Raft are merged before the cutover asks for them. Until then nothing selects the label.
  */
 export async function labelAheadOfValues(ctx: StepContext): Promise<void> {
-  if (deliveryOf(ctx.input).userAppliesValues && ctx.input.method.fromFileStorage)
+  if (deliveryOf(ctx.input).userAppliesValues && !ctx.input.method.startsEmpty)
     await labelActive(ctx, await readServerState(ctx), true);
 }

@@ -48,10 +48,10 @@ export async function planConfigTrial(ctx: StepContext, rendered: string): Promi
 export function refuseRejectedConfig({ input }: StepContext, { exitCode, facts }: JobResult): void {
   if (exitCode !== CONFIG_REFUSED) return;
   throw new Refused(
-    `OpenBao does not accept the config that the server would get on Raft, so the server was not stopped. Its message: ${clean(String(facts["said"]), 300)}`,
+    `OpenBao does not accept the config that the server would get in a Raft cluster, so the server was not stopped. Its message: ${clean(String(facts["said"]), 300)}`,
     "F114",
     [
-      "Do not restart the server, because its config for file storage may have the same fault.",
+      "Do not restart the server, because its present config may have the same fault.",
       ...(input.step === "trial"
         ? []
         : ["Roll back first, so that you can change the release:", rollback("keep-writes")]),

@@ -79,7 +79,7 @@ async function restartAll(
     await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;
-    if (now.size === 1) return restartAlone(ctx, leader, bringUp);
+    if (now.size === 1) return restartAlone(ctx, leader, await readPodUid(ctx, leader), bringUp);
     // The leader steps down first, and is restarted once another node has taken over. If it keeps being
     // re-elected, it is restarted anyway.
     const shouldStepDown = next === leader && stepDowns++ < MAX_STEP_DOWNS;
@@ -114,13 +114,14 @@ async function restart(ctx: StepContext<NextPodFields>, pod: string, bringUp?: B
  * Restarts the only node, and measures the outage. No other node can take over, so OpenBao is unavailable
  * until this node is active again.
  */
-async function restartAlone(
+export async function restartAlone(
   ctx: StepContext<NextPodFields>,
   pod: string,
+  uid: string,
   bringUp?: BringUp,
 ): Promise<Facts<"restart-nodes">> {
   let started = 0;
-  await replacePod(ctx, pod, await readPodUid(ctx, pod), async () => {
+  await replacePod(ctx, pod, uid, async () => {
     await refuseUnwatchedOutage(() => Promise.resolve(true));
     ctx.log(`OpenBao is NOT available while ${pod}, the only node, restarts.`);
     started = performance.now();

@@ -11,11 +11,16 @@
 // callers restart the standbys first where they can.
 import { mutatingOpenBao } from "../openbao/openBaoClient";
 import { sealStatusIfUp, unexpected } from "../openbao/openBaoStatus";
-import type { StepContext } from "../run/step";
+import { logProgress, type StepContext } from "../run/step";
+import type { NextPodFields } from "../run/stepInput";
 import { until } from "../run/until";
 import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
 import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
+import { joinPod } from "./joining";
 import { leaderPod } from "./leader";
+import { replacePod } from "./podControl";
+import { findPod } from "./serverPods";
+import { waitForRunning } from "./serverWaits";
 import { watchingSetup } from "./watchSetup";
 
 const ELECTION_SECONDS = 60;
@@ -23,16 +28,17 @@ const READY_SECONDS = 30;
 /** If the same node is still the leader after this many seconds, it has ignored the step-down request. */
 const STEP_DOWN_SECONDS = 15;
 
+export interface Election {
+  readonly leader: string;
+  readonly seconds: number;
+}
+
 /**
  * Asks the leader to step down.
  * @returns the new leader, and how long the election took. Raft may elect the same node again
  * @throws KubeError with reason Timeout if no leader is elected
  */
-export async function stepDown(
-  ctx: StepContext,
-  pods: readonly string[],
-  leader: string,
-): Promise<{ readonly leader: string; readonly seconds: number }> {
+export async function stepDown(ctx: StepContext, pods: readonly string[], leader: string): Promise<Election> {
   const rootToken = await ctx.token();
   await untilSuccessorsAreReady(ctx, pods);
   return withLeaderOnly(ctx, async () => {
@@ -44,6 +50,34 @@ export async function stepDown(
     if (reply.status !== 204 && reply.status !== 200) throw unexpected(ctx.bao(leader), "step-down", reply);
     const next = await watchingSetup(ctx, () => nextLeader(ctx, pods, leader));
     return { leader: next, seconds: (Date.now() - started) / 1000 };
+  });
+}
+
+/**
+ * Hands the leadership over by restarting the leader, which gives it up when it stops. Unlike a step-down, this never
+ * lets the old process run as a standby.
+ * @returns the new leader, and the time from the deletion of the pod until that leader was seen
+ */
+export async function restartLeader(
+  ctx: StepContext<NextPodFields>,
+  pods: readonly string[],
+  leader: string,
+): Promise<Election> {
+  await untilSuccessorsAreReady(ctx, pods);
+  return withLeaderOnly(ctx, async () => {
+    await untilLeaderOnly(ctx);
+    let started = 0;
+    await replacePod(ctx, leader, (await findPod(ctx, leader))?.metadata?.uid ?? "", () => {
+      logProgress(ctx, `restarting the leader ${leader}, which still has the config of a single node`);
+      started = Date.now();
+    });
+    const others = pods.filter((pod) => pod !== leader);
+    const electedAt = (await leaderPod(ctx, others)) === undefined ? undefined : Date.now();
+    // It is unsealed first, because it may be the only server that can lead.
+    await waitForRunning(ctx, leader);
+    await joinPod(ctx, leader);
+    const next = await watchingSetup(ctx, () => nextLeader(ctx, pods));
+    return { leader: next, seconds: ((electedAt ?? Date.now()) - started) / 1000 };
   });
 }
 
@@ -65,12 +99,17 @@ async function untilSuccessorsAreReady(ctx: StepContext, pods: readonly string[]
  * was re-elected or never stepped down.
  * @throws KubeError with reason Timeout if no leader is elected
  */
-function nextLeader(ctx: StepContext, pods: readonly string[], previousLeader: string): Promise<string> {
+function nextLeader(ctx: StepContext, pods: readonly string[], previousLeader?: string): Promise<string> {
   const ignoredAfter = performance.now() + STEP_DOWN_SECONDS * 1000;
   let hasSteppedDown = false;
   return until<string>("the election after the step-down to end", ELECTION_SECONDS, async () => {
     const leader = await leaderPod(ctx, pods);
-    if (leader === previousLeader && !hasSteppedDown && performance.now() < ignoredAfter)
+    if (
+      leader !== undefined &&
+      leader === previousLeader &&
+      !hasSteppedDown &&
+      performance.now() < ignoredAfter
+    )
       return { seen: `${leader} is still the leader` };
     hasSteppedDown = true;
     return leader === undefined ? { seen: "no active node" } : { value: leader };

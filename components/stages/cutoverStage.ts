@@ -20,11 +20,14 @@ export class CutoverStage extends MigrationStage {
   constructor(name: string, args: CutoverStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("cutover", "openbao-migration:components:CutoverStage", name, args.config, opts);
     const { config } = args;
-    const { fromFileStorage } = migrationMethod(config);
+    const { fromFileStorage, keepsStore } = migrationMethod(config);
     const userAppliesValues = deliveryOf(config).userAppliesValues && fromFileStorage;
 
     // 1. While the old server runs: pause the release, take the inventory, and repeat the tests of stage backup.
+    // A server that is a Raft node already only gets the Helm values for a cluster, and keeps running.
     this.step("pause");
+    this.step("prepare-node");
+    this.step("raft-values", { after: keepsStore ? this.raftValues(name, args) : [] });
     this.step("inventory-cutover");
     this.step("key-proof-cutover");
     this.step("trial-cutover");
@@ -42,7 +45,7 @@ export class CutoverStage extends MigrationStage {
 
     // 4. With every other delivery, the Helm values become a resource here, when they can no longer start a server on the wrong store.
     // Step flip has them applied, and step roll makes sure that the server's pod has started with them.
-    this.step("flip", { after: userAppliesValues ? [] : this.raftValues(name, args) });
+    this.step("flip", { after: userAppliesValues || keepsStore ? [] : this.raftValues(name, args) });
     this.step("roll");
 
     // 5. Fill an empty store from a snapshot or initialise it, and unseal the server.
@@ -61,14 +64,15 @@ export class CutoverStage extends MigrationStage {
     this.end();
   }
 
-  /** Declares the Helm values for Raft after the steps so far. A server that already ran on Raft needs none. */
+  /** Declares the Helm values for Raft after the steps so far. A Raft config that the user has written needs none. */
   private raftValues(name: string, args: CutoverStageArgs): pulumi.Resource[] {
     const { config, isDataOnRaft } = args;
     const lastStep = this.steps.at(-1);
     const raftConfig = raftConfigAfter(lastStep, args);
     if (raftConfig === undefined) return [];
     const { namespace, release, delivery, helmRelease } = config;
-    const values = { namespace, release, delivery, helmRelease, raftConfig, isDataOnRaft };
+    const keepsNodeId = migrationMethod(config).keepsStore;
+    const values = { namespace, release, delivery, helmRelease, raftConfig, isDataOnRaft, keepsNodeId };
     return [new OpenBaoRelease(`${name}-release`, values, { parent: this, dependsOn: lastStep })];
   }
 }

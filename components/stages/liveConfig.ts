@@ -11,13 +11,14 @@ import { deliveryInfo } from "../release/deliveryInfo";
 import { readJournalOf } from "../run/releaseJournal";
 import { storeFacts, type StoreFacts } from "../run/storeFacts";
 import { wantsRaft } from "../release/release";
+import { areValuesAhead, derivesValues } from "../run/raftSource";
 import { phaseOf } from "../run/phase";
 
 /** The settings from which stage cutover builds its Helm values. They are read from the live release. */
 export interface LiveConfig {
   /**
    * The server config for Raft, as a Helm value. It is a Pulumi secret if it contains a credential.
-   * Absent if the old server already runs on Raft, because its values then need no change.
+   * Absent if the migration uses the Raft config that the user has written.
    */
   readonly raftConfig?: pulumi.Input<string | object>;
   /**
@@ -43,7 +44,14 @@ export async function readLiveConfig(
   const hasRaftLayer =
     release.hasRaftLayer ||
     journal.filter(isEntryOf("hand-back", "act")).some(({ observed }) => observed.hadRaftLayer);
-  const { fromFileStorage } = migrationMethod(config);
+  const method = migrationMethod(config);
+  const { fromFileStorage } = method;
+  if (method.keepsStore) {
+    if (!derivesValues(method, journal)) return {};
+    const applied = areValuesAhead(method, journal) ? undefined : existingRaftConfig(release);
+    const facts = { ...store, keepsStore: true };
+    return { raftConfig: asInput(applied ?? (await raftTarget(kube, config, release, facts))) };
+  }
   if (!fromFileStorage && wantsRaft(release) && !hasRaftLayer) return {};
   // Once the migration is permanent (stage land), the Raft config may have been changed in Git. Use the live
   // one, so that a stack with a new Pulumi state does not overwrite it with the config of the cutover.

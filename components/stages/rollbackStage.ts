@@ -27,6 +27,7 @@ export class RollbackStage extends MigrationStage {
     // 2. The modes that keep the writes: reduce the cluster to its first node.
     this.step("rollback-one-voter");
     this.step("rollback-one-node");
+    this.step("rollback-former-values");
 
     // 3. Back to file storage. The outage lasts from step rollback-stop to step rollback-unseal.
     this.step("rollback-ask-values");

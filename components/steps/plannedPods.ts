@@ -94,7 +94,7 @@ function jobWithPod(
 
 function jobsOf(
   statefulSet: V1StatefulSet,
-  { fromFileStorage, finalSnapshot, startsEmpty }: MigrationMethod,
+  { fromFileStorage, finalSnapshot, startsEmpty, keepsStore }: MigrationMethod,
   config: Settings,
   node?: string,
 ) {
@@ -112,6 +112,7 @@ function jobsOf(
   const cutover = [
     ...(finalSnapshot ? [jobs.finalSnapshotJob(config, { node })] : []),
     ...(startsEmpty ? [jobs.oldRaftAsideJob(config, { node })] : []),
+    ...(keepsStore ? [jobs.nodeIdJob(config, { node })] : []),
   ];
   return { backup: [], cutover };
 }

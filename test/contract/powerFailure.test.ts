@@ -249,6 +249,13 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
       onEach(states.slice(-1), { nothing: () => assert.ok(volume.has(file)) });
     });
 
+  it("nodeId.sh leaves the former id or the new one, and the new one once it has ended", () => {
+    volume.write({ "vault.db": "a store", "node-id": "former" });
+    const states = failuresDuring({ script: "nodeId.sh", files: { id: "first" } });
+    onEach(states, { "a start": () => assert.match(volume.read("node-id"), /^(former|first)$/) });
+    onEach(states.slice(-1), { "a start": () => assert.equal(volume.read("node-id"), "first") });
+  });
+
   it("trialBack.sh leaves mount tables that are either complete, or refused by the rollback until the trial is repeated", () => {
     carriedAndServed();
     onEach(failuresDuring(TRIAL_BACK), {

@@ -13,7 +13,8 @@ const USAGE = `npm run rollback -- STACK [--one-node | --discard-writes] [--yes]
   (with the installed package: npx openbao-raft-migration rollback STACK)
   Undoes the migration, which is possible until stage land. It shows a preview,
   asks for confirmation, sets the config key rollback, and runs the rollback.
-  without a flag    returns to one server on file storage, and keeps every write
+  without a flag    returns to the single server, on the storage that it had,
+                    and keeps every write
   --one-node        returns to one node on Raft without an outage, and keeps
                     every write
   --discard-writes  returns to the file storage as it was at the cutover, and
@@ -69,7 +70,7 @@ export function parseRollbackArguments(args: readonly string[]): RollbackArgumen
  */
 export function refuseUnsupportedMode({ stack, mode }: RollbackArguments, config: MigrationConfig): void {
   const { fromFileStorage, keepsStore } = migrationMethod(config);
-  if (fromFileStorage || mode === "one-node" || (mode === "discard-writes" && !keepsStore)) return;
+  if (fromFileStorage || mode === "one-node" || keepsStore === (mode === "keep-writes")) return;
   const alternatives = [
     `To go back to one node on Raft, and keep every write:\n  ${stackCommandLine(rollbackBy("one-node"), stack)}`,
   ];

@@ -39,7 +39,7 @@ export interface RestartPlan {
 /** @throws Refused while a migration or a rollback decides when the pods restart */
 export function requireMigrated(facts: StatusFacts, config: MigrationConfig): void {
   requireOperable(facts, config);
-  if (!allowsRestart(facts))
+  if (!allowsRestart(facts, config))
     throw new Refused("this command needs a migration that has passed stage land", "F72", CONTINUE_RUN);
 }
 

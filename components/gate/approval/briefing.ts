@@ -125,10 +125,14 @@ function describeAction(stage: Stage, state: ClusterState, config: MigrationConf
       : "commits the Helm values to a branch";
   const deeds: Readonly<Record<Stage, string>> = {
     network: "tests Raft's ports, and opens them if a policy blocks them",
-    backup: fromFileStorage
-      ? `copies the file storage on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and runs a trial migration on that copy`
-      : "saves and checks what the cutover needs",
-    cutover: keepsStore ? "pauses the tool that applies the Helm chart" : `stops ${release}-0, and ${data}`,
+    backup: keepsStore
+      ? `saves a Raft snapshot as ${clean(config.snapshot?.file ?? "")}, and verifies it`
+      : fromFileStorage
+        ? `copies the file storage on its volume${backup?.file === undefined ? "" : ` and to ${clean(backup.file)}`}, and runs a trial migration on that copy`
+        : "saves and checks what the cutover needs",
+    cutover: keepsStore
+      ? `applies the Helm values for a cluster, and ${release}-0 keeps its id and its data`
+      : `stops ${release}-0, and ${data}`,
     replicas: added < 1 ? "adds no node" : `adds ${added} nodes, one at a time`,
     verify: `compares the content, ${replicas === 1 ? "" : "tests a failover, "}and ${restarts}${backup?.snapshotFile === undefined ? "" : `. Then it saves a snapshot as ${clean(backup.snapshotFile)}, and verifies that snapshot`}`,
     land: awaitedMerge(journal)
@@ -148,7 +152,7 @@ function describeRollback(state: ClusterState, config: MigrationConfig): string 
       ? "NOT POSSIBLE after stage land, unless it waits for your merge"
       : "NOT POSSIBLE from stage land on: new writes exist only on Raft";
   if (!reaches(stage, "cutover")) return "not needed: the server keeps running unchanged";
-  return method.fromFileStorage
+  return !method.startsEmpty
     ? "possible until stage land, and keeps every write"
     : `see "Rolling back" in ${docsPath("data-paths.md")}`;
 }

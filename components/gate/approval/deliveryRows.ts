@@ -5,13 +5,16 @@ import type { ClusterState } from "../read/clusterState";
 import type { ArgoView } from "../deliveries/argocd/readArgo";
 import { valueOr } from "../read/observed";
 import { VALUES } from "../../chart/values";
+import { getsClusterValues } from "../derived/raftSource";
 import { briefingRow } from "./briefingRow";
 
 /** Says what the user has to do during the run if their own tool applies the chart, and what happens to Argo CD. */
 export function valuesRows(due: readonly Stage[], state: ClusterState, config: MigrationConfig): string[] {
   if (!deliveryInfo(config).userAppliesValues) return applicationRow(due, state);
   const switchesToRaft = due.includes("cutover") && state.method.fromFileStorage;
-  const lacksRaft = switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft";
+  const lacksRaft =
+    (switchesToRaft && valueOr(state.release, undefined)?.mode !== "raft") ||
+    (due.includes("cutover") && getsClusterValues(state));
   const lacksNodes =
     due.includes("replicas") && valueOr(state.statefulSet, undefined)?.replicas !== config.replicas;
   const stages = [...(lacksRaft ? ["in stage cutover"] : []), ...(lacksNodes ? ["in stage replicas"] : [])];
@@ -43,7 +46,10 @@ function applicationRow(due: readonly Stage[], { application }: ClusterState): s
 export function rollbackValuesRow(state: ClusterState, config: MigrationConfig): string[] {
   const isOnRaft = valueOr(state.release, undefined)?.mode === "raft";
   if (!deliveryInfo(config).userAppliesValues || !isOnRaft) return [];
-  const values = config.rollback === "one-node" ? `${VALUES.replicas}: 1` : "your old Helm values";
+  const values =
+    config.rollback === "one-node" && !state.method.keepsStore
+      ? `${VALUES.replicas}: 1`
+      : "your old Helm values";
   return briefingRow("Your part", `${applyVerb(state)} ${values}, but only when the run asks for it`);
 }
 

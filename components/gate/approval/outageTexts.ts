@@ -6,6 +6,7 @@ import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { hasLeftOldStore, isDataMigrated, server0, hasStopped } from "../derived/progress";
 import { sealOf, unsealMethodIn, unsealRounds } from "../derived/seal";
+import { whyNodeRestarts } from "../derived/raftSource";
 import { startDelays } from "../derived/startDelays";
 import { activeService } from "../../chart/objects";
 import { dueStages } from "./dueStages";
@@ -64,10 +65,15 @@ export function describeOutage(due: readonly Stage[], state: ClusterState, confi
     const restart = due.includes("verify") && config.replicas === 1;
     return `${estimatedOutage(state, config)}${people}${restart ? "; and again while stage verify restarts the only node" : ""}`;
   }
-  if (!due.includes("verify") && !due.includes("harden")) return "none";
-  return config.replicas === 1
-    ? `while the only node restarts${people}`
-    : "a moment, each time the leader changes";
+  const cause = due.includes("cutover") ? whyNodeRestarts(state) : undefined;
+  const first = cause && `one restart in stage cutover${people}, because ${cause}`;
+  if (!due.includes("verify") && !due.includes("harden")) return first ?? "none";
+  const handOver =
+    state.method.keepsStore && due.includes("verify") && first === undefined
+      ? `none until stage verify. Then a few seconds while ${config.release}-0 restarts and another node takes over`
+      : "a moment, each time the leader changes";
+  const later = config.replicas === 1 ? `while the only node restarts${people}` : handOver;
+  return first === undefined ? later : `${first}; and ${later}`;
 }
 
 /** Warns if the failover test does not restart the standbys first (see steps/verify/moveClientsToLeader.ts). */

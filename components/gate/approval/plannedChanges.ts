@@ -1,11 +1,13 @@
 // Shows how a run will change the Helm values and the server config.
+import { isDeepStrictEqual } from "node:util";
 import { structuredPatch } from "diff";
 import { at } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import { clean } from "../../text/text";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
+import { configBlocks, type ServerConfig } from "../../openbao/config/configBlocks";
+import { withoutInitialize } from "../../openbao/config/raftConfig";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
 import { containsCredential, haRaftConfig } from "../../openbao/config/targetValues";
 import { effectiveValues, wantsRaft } from "../../release/release";
@@ -17,12 +19,17 @@ import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
 import { addedServiceValues } from "../../release/values/serviceValues";
 import { plannedServiceValues } from "../derived/servicePlan";
+import { getsClusterValues, isStandalone } from "../derived/raftSource";
 import { storeFactsIn } from "./raftDifferences";
 import { OWNED_VALUES } from "../../chart/modes";
 import { VALUES } from "../../chart/values";
 import { dueStages } from "./dueStages";
 
 const STANDBY_READS_REASON = "    Without disable_standby_reads, clients of a standby can get old data.";
+const INITIALIZE_REMOVED = [
+  "  - every initialize block",
+  "    They have done their work. Each new node would start a cluster of its own.",
+];
 const CACHE_REASON = "    disable_cache keeps transit from losing keys, at several times the CPU.";
 
 /**
@@ -38,16 +45,19 @@ export async function readChanges(
   const services = serviceChanges(state, config);
   if (!due.includes("cutover") && !due.includes("replicas") && services.length === 0) return [];
   const release = await readRelease(kube, config);
-  const isFlipped = wantsRaft(release) || !due.includes("cutover");
+  const store = storeFactsIn(state);
+  const { keepsStore } = state.method;
+  const isFlipped = (keepsStore ? !getsClusterValues(state) : wantsRaft(release)) || !due.includes("cutover");
+  const layer = raftLayer("", undefined, keepsStore);
+  // Values that are reconstructed from a Raft config always select HA mode.
+  const present =
+    keepsStore && isStandalone(state, config) && wantsRaft(release) ? {} : effectiveValues(release);
   // Unless the delivery reads the user's values, those of the release are only reconstructed from the live objects.
   const { readsValues, userAppliesValues } = deliveryInfo(config);
   const values = OWNED_VALUES.filter((path) => path.join(".") !== VALUES.raftConfig).flatMap((path) => {
     const isCount = path.join(".") === VALUES.replicas;
-    const first = isFlipped ? undefined : (at(raftLayer(""), ...path) ?? 1);
-    const [from, to] = [
-      at(effectiveValues(release), ...path),
-      isCount && due.includes("replicas") ? config.replicas : first,
-    ];
+    const first = isFlipped ? undefined : (at(layer, ...path) ?? (isCount ? 1 : undefined));
+    const [from, to] = [at(present, ...path), isCount && due.includes("replicas") ? config.replicas : first];
     if (to === undefined || to === from) return [];
     // A user who applied the final count in stage cutover would start empty nodes.
     const isStaged = userAppliesValues && first !== undefined && first !== to;
@@ -55,20 +65,25 @@ export async function readChanges(
     const old = readsValues ? `${clean(JSON.stringify(from) ?? "not set")} -> ` : "";
     return `  ${path.join(".")}: ${old}${before}${JSON.stringify(to)}`;
   });
-  if (!isFlipped && (!readsValues || haRaftConfig(effectiveValues(release)) !== undefined))
+  const isOwnConfig = keepsStore && !isStandalone(state, config);
+  if (!isFlipped && !isOwnConfig && (!readsValues || haRaftConfig(present) !== undefined))
     values.push(`  ${VALUES.raftConfig}: see below. It replaces any Raft config in your values`);
   values.push(...services);
   const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
   if (isFlipped) return lines;
   const [before, after] = await Promise.all([
-    sourceConfig(kube, config, release),
-    raftTarget(kube, config, release, storeFactsIn(state)),
+    sourceConfig(kube, config, release, store),
+    raftTarget(kube, config, release, store),
   ]);
+  if (isDeepStrictEqual(before, after)) return lines;
+  const initializes = configBlocks(before, "initialize").length > 0;
   const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
   return [
     ...lines,
     `Changes to the server config (${VALUES.raftConfig}):`,
-    ...configDiff(before, after),
+    // An initialize block can have any secret, under any name.
+    ...configDiff(initializes ? withoutInitialize(before) : before, after),
+    ...(initializes ? INITIALIZE_REMOVED : []),
     ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
     ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
   ];
@@ -116,7 +131,7 @@ const ADDED_BLOCK = /^( {2}\+ +\w+ \{)\n {2}\+ +(\w+ = .*)\n {2}\+ +\}$/gm;
 const HARMLESS = [
   /^[\s{}[\],]*$/,
   /^\s*(?:\w+(?: "[\w-]+")?|"[\w-]+":) [{[]\s*\}?,?\s*$/,
-  /^\s*"?(?:path|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|disable_cache|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
+  /^\s*"?(?:path|node_id|cluster_address|leader_api_addr|leader_ca_cert_file|leader_tls_servername|max_entry_size|performance_multiplier|disable_standby_reads|disable_cache|tls_disable)"?\s*[=:]\s*(?:"[^"@]*"|\w+),?\s*$/,
 ];
 
 function withoutValue(line: string): string {

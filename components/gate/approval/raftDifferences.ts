@@ -15,8 +15,9 @@ import { known, valueOr, type Observed } from "../read/observed";
 import { COLUMNS, prose } from "../../text/prose";
 
 /** Returns the facts with which the preview builds the Raft config. */
-export function storeFactsIn({ journal, affectedMounts }: ClusterState): StoreFacts {
-  return storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined));
+export function storeFactsIn({ journal, affectedMounts, method }: ClusterState): StoreFacts {
+  const facts = storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined));
+  return { ...facts, keepsStore: method.keepsStore };
 }
 
 /** Lists the differences while the cutover lies ahead. If the mounts cannot be read in time, the journal stands in. */
@@ -29,7 +30,7 @@ export function differencesAhead(
   const affected = valueOr(affectedMounts, undefined) ?? recordedMounts(valueOr(journal, []));
   if (affected === undefined) return affectedMounts.known ? known([]) : affectedMounts;
   const cache = valueOr(serverConfig, undefined)?.cache ?? "not-set";
-  const writesConfig = method.fromFileStorage || valueOr(release, undefined)?.mode !== "raft";
+  const writesConfig = !method.startsEmpty || valueOr(release, undefined)?.mode !== "raft";
   const isAdded = cache === "not-set" && writesConfig && !config.keepCache;
   return known(listDifferences(affected, isAdded ? "added" : cache, method.fromFileStorage));
 }

@@ -18,11 +18,19 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
   const first = `${config.release}-0`;
   const unsealed = `until that server is unsealed${describeKeyHolderNeed(state, config, " by ")}`;
   if (config.rollback === "one-node") {
+    const { keepsStore } = state.method;
+    const restarts = keepsStore && valueOr(state.statefulSet, undefined)?.restartsWithConfig === true;
+    const end = keepsStore
+      ? "It applies your former Helm values, and resumes what is paused."
+      : "OpenBao stays on Raft.";
     const lines = [
       ...prose(
-        `The rollback makes ${first} the leader, and then removes the other nodes from the cluster. OpenBao stays on Raft.`,
+        `The rollback makes ${first} the leader, and then removes the other nodes from the cluster. ${end}`,
       ),
-      ...briefingRow("Outage", "a moment, if the leader changes"),
+      ...briefingRow(
+        "Outage",
+        restarts ? `one restart of ${first}, ${unsealed}` : "a moment, if the leader changes",
+      ),
       ...briefingRow("Lost", "nothing"),
     ];
     return { lines, question: "Roll back to one node on" };

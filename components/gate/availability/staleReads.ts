@@ -13,6 +13,7 @@ import { deliveryOf } from "../../release/deliveryOf";
 import { isForward } from "../../cluster/journal";
 import { tagOf } from "../../openbao/imageTag";
 import { hasLanded } from "../derived/progress";
+import { awaitsMigration, getsClusterValues } from "../derived/raftSource";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { activeService } from "../../chart/objects";
@@ -45,6 +46,11 @@ export function staleReadsOf(
   );
   const set = valueOr(facts.statefulSet, undefined);
   if (servers.length === 0 || set === undefined || !wantsCurrentReads(facts, config)) return undefined;
+  // The migration of a single Raft node adds the setting itself, and restarts that node before it becomes a standby.
+  const isAhead = valueOr(facts.journal, []).some(isForward)
+    ? getsClusterValues(facts)
+    : awaitsMigration(facts, config);
+  if (isAhead && !isLanding) return undefined;
   // The Helm values are the migration's until stage land. Users may delete the journal after that stage.
   const mayChange = isLanding || hasLanded(facts) || !valueOr(facts.journal, []).some(isForward);
   const reading = servers.filter(({ answersReads }) => answersReads === true).map(({ pod }) => pod);

@@ -4,6 +4,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { isDeadLocalProcess, leasePath } from "../../cluster/lease";
 import { serverTime } from "../../cluster/link/serverTime";
+import { migrationMethod } from "../../config/migrationMethod";
 import { readAdditionalConfig } from "../../openbao/config/configFiles";
 import { renderedStorage } from "../../release/liveRelease";
 import { findRelease } from "../../release/releaseReader";
@@ -117,8 +118,9 @@ export function readNamespaced(reader: Reader) {
       ]);
       if (!seen.known) return seen;
       if (!beside.known) return beside;
+      const options = { ...reader.config, keepsStore: migrationMethod(reader.config).keepsStore };
       return mapObserved(map, "the server's ConfigMap", (object) =>
-        serverConfigView(seen.value, object, reader.config, beside.value),
+        serverConfigView(seen.value, object, options, beside.value),
       );
     }),
     pods,

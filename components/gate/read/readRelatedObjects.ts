@@ -1,3 +1,4 @@
+import { migrationMethod } from "../../config/migrationMethod";
 import type { MigrationConfig } from "../../config/configSchema";
 import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -94,7 +95,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
 async function readGit(reader: Reader, server: LiveServer): Promise<Observed<CheckoutView | undefined>> {
   const { git } = reader.config;
   if (git === undefined) return known(undefined);
-  const about = reader.config;
+  const about = { ...reader.config, keepsStore: migrationMethod(reader.config).keepsStore };
   const { override } = deliveryOf(about);
   const values =
     override && (await reader.read("the server's Argo CD Application", (kube) => override.read(kube, about)));

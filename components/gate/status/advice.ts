@@ -167,12 +167,12 @@ export function nextAdvice(facts: StatusFacts, config: MigrationConfig, seen: St
       commands: [],
     };
   if (isBackOnFileStorage(facts)) return afterRollbackByHand(facts, diagnosis);
-  if (rolledBack) return afterRollback(config);
+  if (rolledBack) return afterRollback(facts, config);
   const due = stages.find(({ state }) => state !== "passed");
   // A stage that has begun, or that adds nodes, restores the Service and restarts the pods itself.
   const isIdle =
     (due?.state ?? "to do") === "to do" && !repeatsForMoreNodes("verify", journal, config.replicas);
-  if (seen.unfinished !== undefined && isIdle && allowsRestart(facts) && diagnosis.served === true)
+  if (seen.unfinished !== undefined && isIdle && allowsRestart(facts, config) && diagnosis.served === true)
     return {
       text: "To finish the rollout, which replaces only outdated pods, one at a time:",
       commands: [own("restart")],
@@ -223,8 +223,8 @@ function afterRollbackByHand(facts: StatusFacts, { state }: Diagnosis): Advice {
   };
 }
 
-function afterRollback({ rollback: mode }: MigrationConfig): Advice {
-  if (mode !== "one-node")
+function afterRollback({ method }: StatusFacts, { rollback: mode }: MigrationConfig): Advice {
+  if (mode !== "one-node" || method.keepsStore)
     return {
       text: "The migration was rolled back. To start it again:",
       commands: [own("stage", LAST_STAGE_IN_ONE_RUN)],
@@ -256,6 +256,8 @@ export function rollbackAdvice(facts: StatusFacts, config: MigrationConfig): Adv
       commands: [],
     };
   const advice = (text: string, mode: RollbackMode): Advice => ({ text, commands: [rollback(mode)] });
+  if (facts.method.keepsStore)
+    return advice("To roll back to one node and its former values, and keep every write:", "keep-writes");
   if (methodRefusal(facts.method, state, valueOr(facts.renderedStorage, undefined)) !== undefined) {
     return (valueOr(facts.statefulSet, undefined)?.replicas ?? 0) > 1
       ? advice("To roll back to one Raft node and keep every write:", "one-node")

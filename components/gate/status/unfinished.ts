@@ -10,10 +10,12 @@ import { nextStartOf } from "../diagnosis/nextStart";
 import { isOutdated } from "../diagnosis/replacePod";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { awaitsMigration } from "../derived/raftSource";
 import { sealOf } from "../derived/seal";
 
-/** Returns false while a migration or a rollback decides when the pods restart. */
-export function allowsRestart(facts: StatusFacts): boolean {
+/** Returns false before a migration, and while it or a rollback decides when the pods restart. */
+export function allowsRestart(facts: StatusFacts, config: MigrationConfig): boolean {
+  if (awaitsMigration(facts, config)) return false;
   const journal = valueOr(facts.journal, []);
   const { name, completed } = phaseOf(journal);
   // Users may delete the journal after the migration.
@@ -26,7 +28,7 @@ export function allowsRestart(facts: StatusFacts): boolean {
 export function unfinishedChanges(facts: StatusFacts, config: MigrationConfig): string[] {
   // A server on Raft without a journal may also be one whose migration has not begun.
   const hasBegun = valueOr(facts.journal, []).some(isForward) || reaches(config.stage, "land");
-  const mayRollOut = hasBegun && allowsRestart(facts) && nextStartOf(facts).opensStore !== false;
+  const mayRollOut = hasBegun && allowsRestart(facts, config) && nextStartOf(facts).opensStore !== false;
   return [...serviceChanges(facts, config), ...(mayRollOut ? podChanges(facts) : [])];
 }
 

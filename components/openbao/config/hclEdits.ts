@@ -1,6 +1,6 @@
 // Edits HCL text by offsets, so that every other byte of a user's config stays as it is.
 import type { ConfigBlock } from "./configBlocks";
-import type { HclObject } from "./hclBlocks";
+import type { HclItem, HclObject } from "./hclBlocks";
 import { keyName } from "./hclLiteral";
 
 export interface Edit {
@@ -11,7 +11,7 @@ export interface Edit {
 
 /** Returns an edit that sets an attribute of a block to a text. */
 export function attributeEdit(source: string, block: ConfigBlock, key: string, value: string): Edit {
-  const old = block.body!.items.find(({ keys }) => keyName(source, keys[0]!).toLowerCase() === key);
+  const [old] = itemsNamed(source, block.body!.items, key);
   if (old !== undefined) return { start: old.value.start, end: old.value.end, text: `"${value}"` };
   return appendToBlock(source, block.body!, [`${key} = "${value}"`]);
 }
@@ -33,6 +33,20 @@ export function appendToBlock(source: string, body: HclObject, lines: readonly s
   if (alone) return { start: closeLine, end: closeLine, text };
   const gap = /[ \t]*$/.exec(source.slice(body.start + 1, close))![0].length;
   return { start: close - gap, end: close, text: `${newline}${text}${outer}` };
+}
+
+/** Returns an edit that removes an item, together with its line if nothing else is on it. */
+export function removalEdit(source: string, { start, end }: HclItem): Edit {
+  const lineStart = source.lastIndexOf("\n", start) + 1;
+  const [rest = "", lineBreak] = /^[ \t]*,?[ \t]*(\r?\n)?/.exec(source.slice(end)) ?? [];
+  const isAlone = lineBreak !== undefined && source.slice(lineStart, start).trim() === "";
+  if (isAlone) return { start: lineStart, end: end + rest.length, text: "" };
+  return { start, end: end + rest.length, text: lineBreak ?? "" };
+}
+
+/** Returns the items with this name. Like the server, it ignores the case. */
+export function itemsNamed(source: string, items: readonly HclItem[], name: string): HclItem[] {
+  return items.filter(({ keys }) => keyName(source, keys[0]!).toLowerCase() === name);
 }
 
 export function applyEdits(source: string, edits: readonly Edit[]): string {

@@ -7,32 +7,58 @@ import {
   isMap,
 } from "./configBlocks";
 import { hclItems, type HclItem } from "./hclBlocks";
-import { appendToBlock, applyEdits, attributeEdit, newlineOf, quoteHcl, type Edit } from "./hclEdits";
+import {
+  appendToBlock,
+  applyEdits,
+  attributeEdit,
+  itemsNamed,
+  newlineOf,
+  quoteHcl,
+  removalEdit,
+  type Edit,
+} from "./hclEdits";
 import { cacheSetting, DISABLE_CACHE, DISABLE_CACHE_LINE } from "./cacheSetting";
 import { clusterListeners } from "./clusterAddress";
 import { refusePlaceholders, withPodNameInAudit } from "./chartPlaceholders";
-import { joinTargets, storageTuning, type RaftConfigOptions } from "./retryJoin";
-import { fileStorageBlock, assertRaftCompatible, storageBlock } from "./serverConfig";
+import { storageChange, type StorageChange } from "./raftStorage";
+import { storageTuning, type RaftConfigOptions } from "./retryJoin";
+import { assertRaftCompatible, storageBlock } from "./serverConfig";
 import { DISABLE_STANDBY_READS, DISABLE_STANDBY_READS_LINE, standbyReadsSetting } from "./standbyReads";
 
 /**
- * Converts the config of a standalone server on file storage into the config of the same server on Raft.
+ * Converts the config of a single server into the config of the same server in a Raft cluster.
  * Everything that the conversion does not need to change is kept byte for byte, in its original order. This
  * matters for the audit blocks, because the server compares them with the stored audit devices. For the same
  * reason, HOSTNAME in an audit block is replaced by the first pod's name.
  * @throws ServerConfigError if the config cannot be parsed or cannot run on Raft
  */
 export function raftConfig(source: ServerConfig, options: RaftConfigOptions): string | object {
-  const config = withPodNameInAudit(parsedConfig(source), `${options.release}-0`);
+  const own = options.keepsStore === true ? withoutInitialize(source) : parsedConfig(source);
+  const config = withPodNameInAudit(own, `${options.release}-0`);
   assertRaftCompatible(config);
   refusePlaceholders(config);
-  const targets = joinTargets(config, options);
+  const change = storageChange(config, options);
   if (typeof config !== "string") {
-    const map = raftConfigMap(config, targets, options);
+    const map = raftConfigMap(config, change, options);
     return typeof source === "string" ? `${JSON.stringify(map, null, 2)}\n` : map;
   }
-  const edits = [storageEdit(config, targets, options), ...listenerEdits(config, options)].flat();
-  return addTopLevelItems(config, applyEdits(config, edits), options);
+  const text = change === undefined ? config : withStorageChange(config, change);
+  return addTopLevelItems(config, applyEdits(text, listenerEdits(text, options)), options);
+}
+
+/**
+ * Removes the initialize blocks. They have done their work on an initialised store, and each follower would use them to
+ * start a cluster of its own.
+ */
+export function withoutInitialize(source: ServerConfig): string | Record<string, unknown> {
+  const config = parsedConfig(source);
+  if (typeof config !== "string")
+    return Object.fromEntries(Object.entries(config).filter(([key]) => key.toLowerCase() !== "initialize"));
+  const blocks = itemsNamed(config, hclItems(config), "initialize");
+  return applyEdits(
+    config,
+    blocks.map((item) => removalEdit(config, item)),
+  );
 }
 
 /**
@@ -60,24 +86,23 @@ export function retunedConfig(source: ServerConfig, options: RaftConfigOptions):
   return addsCache ? [text.trimEnd(), DISABLE_CACHE_LINE, ""].join(newlineOf(text)) : text;
 }
 
-function storageEdit(
-  source: string,
-  targets: readonly Readonly<Record<string, string>>[],
-  options: RaftConfigOptions,
-): Edit[] {
-  const block = fileStorageBlock(source);
-  const item = findItem(source, block);
-  const body = block.body!;
-  const label = item.keys[1]!;
-  const lines = targets.flatMap((target) => [
-    "retry_join {",
-    ...Object.entries(target).map(([key, value]) => `  ${key} = ${quoteHcl(value)}`),
-    "}",
-  ]);
-  lines.unshift(
-    ...Object.entries(storageTuning(options)).map(([key, value]) => `${key} = ${quoteHcl(value)}`),
-  );
-  return [{ start: label.start, end: label.end, text: '"raft"' }, appendToBlock(source, body, lines)];
+function withStorageChange(source: string, { block, settings, joins }: StorageChange): string {
+  const label = findItem(source, block).keys[1]!;
+  const edits: Edit[] = [{ start: label.start, end: label.end, text: '"raft"' }];
+  const lines: string[] = [];
+  for (const [key, value] of Object.entries(settings)) {
+    const present = itemsNamed(source, block.body!.items, key);
+    if (value === undefined) edits.push(...present.map((item) => removalEdit(source, item)));
+    else if (present.length > 0) edits.push(attributeEdit(source, block, key, value));
+    else lines.push(`${key} = ${quoteHcl(value)}`);
+  }
+  for (const join of joins) {
+    const fields = Object.entries(join).map(([key, value]) => `  ${key} = ${quoteHcl(value)}`);
+    lines.push("retry_join {", ...fields, "}");
+  }
+  const edited = applyEdits(source, edits);
+  if (lines.length === 0) return edited;
+  return applyEdits(edited, [appendToBlock(edited, storageBlock(edited).body!, lines)]);
 }
 
 function listenerEdits(source: string, { keepsClusterAddress }: RaftConfigOptions): Edit[] {
@@ -119,10 +144,9 @@ function findItem(source: string, block: ConfigBlock): HclItem {
  */
 function raftConfigMap(
   config: Readonly<Record<string, unknown>>,
-  targets: readonly Readonly<Record<string, string>>[],
+  change: StorageChange | undefined,
   options: RaftConfigOptions,
 ): Record<string, unknown> {
-  const raft = raftStorage(config, targets, options);
   const addresses = new Map(
     clusterListeners(config, options.keepsClusterAddress).map(({ block, address }) => [
       block.fields,
@@ -130,7 +154,7 @@ function raftConfigMap(
     ]),
   );
   const entries = Object.entries(config).map(([key, value]): [string, unknown] => {
-    if (isStorageKey(key)) return [key, { raft }];
+    if (isStorageKey(key) && change !== undefined) return [key, { raft: changedFields(change) }];
     return key.toLowerCase() === "listener" ? [key, withAddresses(value, addresses)] : [key, value];
   });
   if (field(config, "service_registration") === undefined)
@@ -144,16 +168,11 @@ function isStorageKey(key: string): boolean {
   return ["storage", "backend"].includes(key.toLowerCase());
 }
 
-function raftStorage(
-  config: Readonly<Record<string, unknown>>,
-  targets: readonly Readonly<Record<string, string>>[],
-  options: RaftConfigOptions,
-): Record<string, unknown> {
-  return {
-    ...fileStorageBlock(config).fields,
-    ...storageTuning(options),
-    retry_join: targets.map((target) => ({ ...target })),
-  };
+function changedFields({ block, settings, joins }: StorageChange): Record<string, unknown> {
+  const present = [field(block.fields, "retry_join") ?? []].flat();
+  const changes = { ...settings, ...(joins.length > 0 && { retry_join: [...present, ...joins] }) };
+  const kept = Object.entries(block.fields).filter(([key]) => !(key.toLowerCase() in changes));
+  return Object.fromEntries([...kept, ...Object.entries(changes).filter(([, value]) => value !== undefined)]);
 }
 
 function withAddresses(value: unknown, addresses: ReadonlyMap<unknown, string>): unknown {

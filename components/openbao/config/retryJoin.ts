@@ -41,6 +41,8 @@ export interface RaftConfigOptions extends JoinRoute {
   readonly keepsStandbyReads?: boolean;
   /** Adds the setting disable_cache, unless the config has it (cacheSetting.ts). @default false */
   readonly disablesCache?: boolean;
+  /** The server is one Raft node already, so its config only gets what a cluster needs (raftStorage.ts). @default false */
+  readonly keepsStore?: boolean;
 }
 
 /** The Raft config options other than the release name, the namespace and the number of nodes. */
@@ -103,6 +105,11 @@ export function podHost(release: string, ordinal: number): string {
  * the Kubernetes API or another service.
  */
 export const AUTO_JOIN = "auto_join";
+
+/** Returns true if a follower reaches the first server through this result of `joinHosts`. */
+export function leadsToFirst(host: string, release: string): boolean {
+  return host === AUTO_JOIN || host.split(".")[0] === `${release}-0`;
+}
 
 /**
  * Returns the hosts in the retry_join blocks of a Raft config, with "?" for a host that cannot be read, such

@@ -1,5 +1,6 @@
 import { isMap, type ServerConfig } from "./configBlocks";
 import { hclTokens } from "./hclTokens";
+import { enablesRaft } from "../../chart/modes";
 import { valueIn, VALUES } from "../../chart/values";
 
 /** Matches the name of a setting that contains a credential in a seal or storage stanza. */
@@ -55,6 +56,14 @@ export function standaloneConfig(values: unknown): ServerConfig | undefined {
 /** Returns the server config for Raft from the Helm values, or undefined if it is absent or empty. */
 export function haRaftConfig(values: unknown): ServerConfig | undefined {
   return configAt(values, VALUES.raftConfig);
+}
+
+/**
+ * Returns the config of the server before the migration, or undefined if it is the chart's default.
+ * @param isRaftNode true if the server was on Raft already, which it can be in either mode of the chart
+ */
+export function singleServerConfig(values: unknown, isRaftNode: boolean): ServerConfig | undefined {
+  return isRaftNode && enablesRaft(values) ? haRaftConfig(values) : standaloneConfig(values);
 }
 
 function configAt(values: unknown, name: string): ServerConfig | undefined {

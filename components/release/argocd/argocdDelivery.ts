@@ -122,14 +122,17 @@ async function obstacle(ctx: StepContext): Promise<Obstacle | undefined> {
  */
 async function prove(ctx: StepContext): Promise<void> {
   const pin = (await readPin(ctx.kube, ctx.input)) ?? (await newPin(ctx));
-  const values = raftLayer('storage "raft" {}', ctx.input.delivery);
+  const values = raftLayer('storage "raft" {}', ctx.input.delivery, ctx.input.method.keepsStore);
   const sync = syncWith(pin, values, serverObjects(ctx.input));
   await runSyncs(ctx, await ctx.kube.get<KubeObject>(pin.path), [{ ...sync, dryRun: true }]);
 }
 
 async function pause(ctx: StepContext, release: Release): Promise<void> {
   const application = await readApplication(ctx.kube, ctx.input);
-  await writePauseSecret(ctx, { [PAUSED_ANNOTATION]: ctx.lease.holder, ...valuesRecord(release) });
+  await writePauseSecret(ctx, {
+    [PAUSED_ANNOTATION]: ctx.lease.holder,
+    ...valuesRecord(release, ctx.input.method),
+  });
   await pauseSync(ctx, "stage land", [application]);
   // Keep the first run's pin. A second one would include the commits that were merged in between.
   if ((await readPin(ctx.kube, ctx.input)) !== undefined) return;

@@ -14,6 +14,7 @@ import { valuesSource } from "./valuesSource";
 import { amount } from "../../text/text";
 import { liveRelease, noServer } from "../liveRelease";
 import { wantedReplicas, wantsRaft, type DesiredValues } from "../release";
+import { hasMigrationValues } from "../values/originalValues";
 import { whyPauseIsBroken } from "./brokenPause";
 import { NotMerged } from "../../run/awaitedMerge";
 import { isEntryOf } from "../../cluster/journal";
@@ -43,7 +44,7 @@ export const argocdLanding: OverrideLanding = {
   async whyGitIsNotStandalone(ctx) {
     const difference = await differenceFromGit(ctx);
     if (difference === undefined)
-      return wantsRaft(await runningValues(ctx))
+      return hasMigrationValues(await runningValues(ctx), ctx.input.method)
         ? {
             why: "Git selects Raft, and somebody has synced it. The server would not survive a restart",
             remedy: `Revert that commit, and sync the Application. ${UNLESS_SHARED}`,

@@ -62,7 +62,7 @@ export async function applyOnce(
  * Builds the error for a failed upgrade. It omits Flux's own message, in which Helm may quote a secret value.
  */
 function upgradeRefusal({ input }: StepContext, release: HelmRelease | undefined): Refused {
-  const mayRollBack = input.method.fromFileStorage && !isRollbackStep(input.step);
+  const mayRollBack = !input.method.startsEmpty && !isRollbackStep(input.step);
   return new Refused(`Flux could not upgrade the release: ${condition(release, "Ready")?.reason}`, "F54", [
     "Fix the cause, which this command shows:",
     describeRelease(input),

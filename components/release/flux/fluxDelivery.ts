@@ -174,7 +174,7 @@ async function pauseRelease(ctx: StepContext, release: Release): Promise<void> {
         // Record the user's own `spec.upgrade`. A second run must not record the settings of the pause, or
         // keep a record that the user's later changes have made outdated.
         [UPGRADE_ANNOTATION]: JSON.stringify(upgradeWithoutPause(helmRelease)),
-        ...valuesRecord(release),
+        ...valuesRecord(release, ctx.input.method),
         ...ownersRecord(helmRelease),
         [RECONCILE]: "disabled",
         [APPLYING_ANNOTATION]: null,

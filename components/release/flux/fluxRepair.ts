@@ -1,10 +1,11 @@
 // Gives the paused HelmRelease the values of the migration again, after somebody has replaced them.
+import { isDeepStrictEqual } from "node:util";
 import { at } from "../../cluster/fields";
 import { joinedNodes } from "../../run/joinedNodes";
 import { Refused, type StepContext } from "../../run/step";
 import { recordedRelease } from "../record/helmName";
 import { helmRecord, helmRevisions } from "../record/helmRecord";
-import { ownValues, helmReleaseOf, wantsRaft } from "../release";
+import { ownValues, helmReleaseOf, wantsRaft, type Release } from "../release";
 import { readRelease, releasePath } from "../releaseReader";
 import { mergedChanges } from "../values/mergeValues";
 import { raftLayer } from "../values/raftLayer";
@@ -12,7 +13,12 @@ import { addedServiceValues, replicasLayer } from "../values/serviceValues";
 import { ownersSoFar } from "./fieldConflicts";
 import type { HelmRelease } from "./helmRelease";
 import { ownChart } from "./ownChart";
-import { valueIn, VALUES } from "../../chart/values";
+import type { JournalEntry } from "../../cluster/journal";
+import type { ServerConfig } from "../../openbao/config/configBlocks";
+import { haRaftConfig } from "../../openbao/config/targetValues";
+import { derivesValues } from "../../run/raftSource";
+import { originalValues } from "../values/originalValues";
+import { valueIn, VALUES, type HelmValues } from "../../chart/values";
 
 export async function repairValues(ctx: StepContext, hasOtherValues: boolean): Promise<boolean> {
   if (!hasOtherValues) return false;
@@ -20,9 +26,8 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
   const entries = await ctx.journal.entries();
   // The values have one replica until all followers have joined.
   const replicas = joinedNodes(entries, input.replicas) === input.replicas ? input.replicas : 1;
-  const needsLayer = input.method.fromFileStorage || !wantsRaft(await readRelease(kube, input));
   const values = mergedChanges(
-    needsLayer ? raftLayer(await lastRaftConfig(ctx), input.delivery) : {},
+    await lostLayer(ctx, entries),
     replicasLayer(replicas, addedServiceValues(entries)),
   );
   const path = releasePath(input);
@@ -32,17 +37,29 @@ export async function repairValues(ctx: StepContext, hasOtherValues: boolean): P
 }
 
 /** @throws Refused if no revision in Helm's history has a server config for Raft (F53) */
-async function lastRaftConfig({ kube, input }: StepContext): Promise<string | object> {
-  const { dependency } = helmReleaseOf(input);
-  const revisions = await helmRevisions(kube, recordedRelease(input, await readRelease(kube, input)), true);
-  for (const revision of revisions.toReversed()) {
-    const values = at(helmRecord(revision).config, ...(dependency === undefined ? [] : [dependency]));
-    const config = valueIn(values, VALUES.raftConfig) as string | object | undefined;
-    if (valueIn(values, VALUES.haEnabled) === true && config !== undefined) return config;
-  }
+async function lostLayer(ctx: StepContext, entries: readonly JournalEntry[]): Promise<HelmValues> {
+  const { kube, input } = ctx;
+  const release = await readRelease(kube, input);
+  const isDerived = derivesValues(input.method, entries);
+  if (!input.method.fromFileStorage && !isDerived && wantsRaft(release)) return {};
+  const configs = await raftConfigsInHistory(ctx, release);
+  // A single Raft node may have had a Raft config of its own.
+  const former = isDerived ? originalValues(release)?.[VALUES.raftConfig] : undefined;
+  const config = configs.findLast((one) => !isDeepStrictEqual(one, former)) ?? configs.at(-1);
+  if (config !== undefined) return raftLayer(config, input.delivery, input.method.keepsStore);
   throw new Refused(
     "Helm's history no longer has the server config for Raft",
     "F53",
     "Give the HelmRelease the values that the preview of stage cutover showed, and let Flux apply them.",
   );
+}
+
+/** Returns the Raft configs of the revisions in HA mode, the oldest first. */
+async function raftConfigsInHistory({ kube, input }: StepContext, release: Release): Promise<ServerConfig[]> {
+  const { dependency } = helmReleaseOf(input);
+  return (await helmRevisions(kube, recordedRelease(input, release), true)).flatMap((revision) => {
+    const values = at(helmRecord(revision).config, ...(dependency === undefined ? [] : [dependency]));
+    const config = haRaftConfig(values);
+    return valueIn(values, VALUES.haEnabled) === true && config !== undefined ? [config] : [];
+  });
 }

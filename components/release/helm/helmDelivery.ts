@@ -68,7 +68,7 @@ export const helmDelivery: Delivery = {
   async pause(ctx, release) {
     const annotations = {
       [PAUSED_ANNOTATION]: ctx.lease.holder,
-      ...valuesRecord(release),
+      ...valuesRecord(release, ctx.input.method),
       // Keep the revision that the first run recorded. Otherwise a second run would silently accept the
       // upgrades made in between.
       ...(release.annotations[REVISION_ANNOTATION] === undefined && {

@@ -1,5 +1,6 @@
 import { record } from "../../openbao/openBaoStatus";
-import { APPLYING_ANNOTATION, wantsRaft, type Release } from "../release";
+import type { MigrationMethod } from "../../config/migrationMethod";
+import { APPLYING_ANNOTATION, wantedReplicas, wantsRaft, type DesiredValues, type Release } from "../release";
 import { at, isMap } from "../../cluster/fields";
 import { OWNED_VALUES } from "../../chart/modes";
 
@@ -12,6 +13,8 @@ export const VALUES_ANNOTATION = "openbao-raft-migration/original-values";
 
 /** The original Helm values, keyed by dotted path. A path that is not listed was not set. */
 export type OriginalValues = Readonly<Record<string, unknown>>;
+
+type Method = Pick<MigrationMethod, "keepsStore">;
 
 export function hasValuesRecord(release: Release): boolean {
   return release.annotations[VALUES_ANNOTATION] !== undefined;
@@ -27,13 +30,25 @@ export function isPauseActive(release: Release): boolean {
 
 /**
  * Returns the annotation that records the original Helm values when the pause begins. Returns no annotation
- * if the values already select Raft, and so are not the original values, or if the current pause has a
+ * if the values are already those of the migration, or if the current pause has a
  * record. If somebody has resumed the HelmRelease since the record was made, it is replaced, so that a
  * rollback restores their newer values.
  */
-export function valuesRecord(release: Release): Record<string, string> {
-  if (wantsRaft(release) || (hasValuesRecord(release) && isPauseActive(release))) return {};
+export function valuesRecord(
+  release: Release,
+  method: Method = { keepsStore: false },
+): Record<string, string> {
+  const isInUse = isPauseActive(release) || (method.keepsStore && release.hasRaftLayer);
+  if (hasMigrationValues(release, method) || (hasValuesRecord(release) && isInUse)) return {};
   return { [VALUES_ANNOTATION]: JSON.stringify(valuesAsRecord(release.values)) };
+}
+
+/**
+ * Returns true if these values cannot be those of the single server. One that was a Raft node already may have had
+ * values for Raft, so only their replica count tells.
+ */
+export function hasMigrationValues(release: DesiredValues, { keepsStore }: Method): boolean {
+  return wantsRaft(release) && (!keepsStore || wantedReplicas(release) !== 1);
 }
 
 /** Returns the current settings of the Helm values that this program changes, keyed by dotted path. */

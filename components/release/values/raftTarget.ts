@@ -18,7 +18,7 @@ import {
   type RaftTuning,
 } from "../../openbao/config/retryJoin";
 import { standbyReadsSetting } from "../../openbao/config/standbyReads";
-import { haRaftConfig, standaloneConfig } from "../../openbao/config/targetValues";
+import { haRaftConfig, singleServerConfig, standaloneConfig } from "../../openbao/config/targetValues";
 import { retunedConfig } from "../../openbao/config/raftConfig";
 import { DEFAULT_MAX_ENTRY_BYTES, entryBytes, entryLimit } from "../../run/entrySize";
 import type { StoreFacts } from "../../run/storeFacts";
@@ -42,8 +42,8 @@ export interface RaftTarget {
 }
 
 /**
- * Builds the config for Raft from the live standalone config. The standalone config itself stays in the
- * release until stage land.
+ * Builds the config for the Raft cluster from the live config of the single server. A standalone config itself stays in
+ * the release until stage land.
  * @throws ServerConfigError if the config is missing or not supported; KubeError if it cannot be read.
  */
 export async function raftTarget(
@@ -53,6 +53,8 @@ export async function raftTarget(
   store: StoreFacts,
 ): Promise<ServerConfig> {
   const options = await raftOptions(kube, target, live, store);
+  if (store.keepsStore === true)
+    return chartConfig(await sourceConfig(kube, target, live, store), effectiveValues(live), options);
   const source =
     standaloneConfig(effectiveValues(live)) ??
     existingRaftConfig(live) ??
@@ -85,9 +87,12 @@ async function raftOptions(
   store: StoreFacts,
 ): Promise<RaftConfigOptions> {
   const { namespace, release, replicas, performanceMultiplier, tls } = target;
-  const deployed = existingRaftConfig(live);
+  const { keepsStore = false } = store;
+  // The Raft config of a single node was not written by this program, so its options are still to be chosen.
+  const own = keepsStore ? { values: {} } : live;
+  const deployed = existingRaftConfig(own);
   const [route, optional] = await Promise.all([
-    joinRoute(kube, { namespace, release, tls }, live),
+    joinRoute(kube, { namespace, release, tls }, own),
     deployed === undefined ? chooseOptions(kube, target, store) : keptOptions(kube, target, store, deployed),
   ]);
   return {
@@ -98,6 +103,7 @@ async function raftOptions(
     ...joinTrust(tls),
     ...route,
     ...optional,
+    keepsStore,
   };
 }
 
@@ -133,15 +139,15 @@ async function chooseOptions(
 }
 
 /**
- * Returns the server config for file storage: the standalone config from the Helm values, or the chart's
- * default if that is not set.
+ * Returns the config of the single server: the one from the Helm values, or the chart's default if that is not set.
  */
 export async function sourceConfig(
   kube: KubeReader,
   { namespace, release }: Pick<RaftTarget, "namespace" | "release">,
   live: DesiredValues,
+  { keepsStore = false }: StoreFacts = {},
 ): Promise<ServerConfig> {
-  return standaloneConfig(effectiveValues(live)) ?? defaultConfig(kube, namespace, release);
+  return singleServerConfig(effectiveValues(live), keepsStore) ?? defaultConfig(kube, namespace, release);
 }
 
 /**

@@ -60,8 +60,11 @@ export async function showValues(
   // Give up this program's ownership of the replica count. If the user's tool uses server-side apply, it
   // would otherwise get a conflict on that field.
   await releaseStatefulSetFields(ctx);
-  const verb =
-    change === "set" ? "Set these" : "Remove these settings, to restore the state before the migration,";
+  // A Raft node may have had some of these settings before, and would start on another storage without them.
+  const undo = ctx.input.method.keepsStore
+    ? "Put back what you had before the migration in place of these settings,"
+    : "Remove these settings, to restore the state before the migration,";
+  const verb = change === "set" ? "Set these" : undo;
   const [application] = await applicationsOf(ctx.kube, ctx.input).catch(ifForbidden([]));
   const wrapper = await findWrapper(ctx, set, application);
   ctx.log(`${state} The chart is applied by ${tool}. ${verb} ${place}:`, [

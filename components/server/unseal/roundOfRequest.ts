@@ -65,8 +65,12 @@ export async function roundOfRequest(
   };
 }
 
-/** Returns true if `step` is a step that asks for the round. The step of one follower may bring up the others, too. */
+/**
+ * Returns true if `step` is a step that asks for the round. The step of one follower may bring up the others, too, and the
+ * failover test may restart the leader.
+ */
 function isAskedBy(step: string, round: UnsealRound): boolean {
+  if (step === "failover-drill") return round.step === "restart-nodes";
   return step === round.step || (round.stage === "replicas" && isFollowerStep(step));
 }
 

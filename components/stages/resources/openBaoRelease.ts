@@ -15,11 +15,13 @@ export interface OpenBaoReleaseArgs extends ReleaseName {
    * to this resource's inputs.
    */
   readonly isDataOnRaft: boolean;
+  /** True if the server is a Raft node already. @default false */
+  readonly keepsNodeId?: boolean;
 }
 
 /**
- * The Helm values that switch the release from standalone mode to Raft. Step flip makes sure that they
- * are applied.
+ * The Helm values that switch the release from a single server to a Raft cluster. Step flip or step raft-values makes
+ * sure that they are applied.
  */
 export class OpenBaoRelease extends pulumi.ComponentResource {
   constructor(name: string, args: OpenBaoReleaseArgs, opts?: pulumi.ComponentResourceOptions) {
@@ -34,7 +36,7 @@ export class OpenBaoRelease extends pulumi.ComponentResource {
         ...(delivery !== undefined && { delivery }),
         manager: OUR_MANAGERS.values,
         layer: "raft",
-        values: raftLayer(args.raftConfig, delivery),
+        values: raftLayer(args.raftConfig, delivery, args.keepsNodeId),
       },
       // Removing these values would return the server to the old, outdated file storage. Only a rollback may
       // do that.

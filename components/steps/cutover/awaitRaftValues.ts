@@ -1,4 +1,5 @@
 // Shows the Helm values for Raft to a user whose own tool applies the chart, and waits until the live objects have them.
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import { isRenderedFrom } from "../../openbao/config/configValue";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { startTimeLimit } from "../../openbao/quota/rateLimited";
@@ -10,7 +11,9 @@ import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { refuseOverriddenValues } from "../editGuard";
+import { addedObjects } from "../../chart/objects";
 import { VALUES } from "../../chart/values";
+import { liveObject } from "../../release/edits/liveObject";
 
 /** How often the waiting step looks for new edits, which the user's apply would undo, too, and for a post-renderer. */
 const REFRESH_SECONDS = 3;
@@ -21,7 +24,10 @@ const REFRESH_SECONDS = 3;
  */
 export async function askForRaftValues(ctx: StepContext<"valuesFile">): Promise<void> {
   if ((await describeMissingValues(ctx)) === undefined) return;
-  const why = "OpenBao is available on file storage, and stays available until its data is migrated.";
+  const { keepsStore } = ctx.input.method;
+  const why = keepsStore
+    ? "OpenBao is available."
+    : "OpenBao is available on file storage, and stays available until its data is migrated.";
   await showValues(
     ctx,
     why,
@@ -49,7 +55,7 @@ export async function askForRaftValues(ctx: StepContext<"valuesFile">): Promise<
     return problem === undefined ? { value: true } : { seen: problem };
   }).catch(
     keepWaiting(
-      "The server keeps running, so there is no hurry. Apply the values that are shown above. From then on, a server that restarts stays down until this stage continues.",
+      `The server keeps running, so there is no hurry. Apply the values that are shown above.${keepsStore ? "" : " From then on, a server that restarts stays down until this stage continues."}`,
     ),
   );
 }
@@ -60,14 +66,27 @@ export async function askForRaftValues(ctx: StepContext<"valuesFile">): Promise<
  */
 export async function describeMissingValues(ctx: StepContext): Promise<string | undefined> {
   const { statefulSet, valuesSelectRaft } = await readServerState(ctx);
-  if (!valuesSelectRaft) return "the server's ConfigMap still selects file storage";
+  if (!valuesSelectRaft) return "the server's ConfigMap does not select Raft";
   const wanted = haRaftConfig(await raftValuesToApply(ctx.kube, ctx.input.namespace)) ?? "";
   if (!isRenderedFrom(await renderedText(ctx), wanted))
     return `the config in the server's ConfigMap differs from ${VALUES.raftConfig} in the values that are shown above`;
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1)
     return `the StatefulSet has ${replicas} replicas: set ${VALUES.replicas} to 1 until stage replicas`;
+  if (ctx.input.method.keepsStore) return describeNodeProblem(ctx, statefulSet);
   return hasNodeId(statefulSet.spec?.template)
     ? undefined
     : `the pods get no node id: set ${VALUES.setNodeId} to true`;
+}
+
+/** A node's config may have been complete already, so only the chart's other objects show its mode. */
+async function describeNodeProblem(ctx: StepContext, { spec }: V1StatefulSet): Promise<string | undefined> {
+  const { namespace, release } = ctx.input;
+  const nodeId = (await ctx.journal.done("prepare-node"))?.observed.nodeId;
+  if (hasNodeId(spec?.template) && nodeId !== `${release}-0`)
+    return `the node would get another id at its next start: remove ${VALUES.setNodeId}, and do not restart it until then`;
+  const objects = await Promise.all(addedObjects(release).map((one) => liveObject(ctx.kube, namespace, one)));
+  return objects.every((one) => typeof one === "string")
+    ? `the chart is still in standalone mode: set ${VALUES.haEnabled} to true`
+    : undefined;
 }

@@ -1,7 +1,8 @@
 import { deliveryOf } from "../../release/deliveryOf";
 import { remoteWithUnmergedBranch } from "../../checkout/committedValues";
 import type { StepContext } from "../../run/step";
-import { wantsRaft, type Release } from "../../release/release";
+import type { Release } from "../../release/release";
+import { hasMigrationValues } from "../../release/values/originalValues";
 import { git as gitCommand } from "../../config/commands";
 import { remedyOf, type Remedy } from "../../config/remedy";
 import { gitValuesOf } from "../../checkout/gitValues";
@@ -24,7 +25,7 @@ export interface GitProof {
  * the reason.
  */
 export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Release): Promise<GitProof> {
-  const { git } = ctx.input;
+  const { git, method } = ctx.input;
   const { landing, override, who } = deliveryOf(ctx.input);
   if (override !== undefined) return checkThroughDelivery(ctx, override).catch(failedProof);
   const later = landing?.checkedOnResume?.(release);
@@ -37,13 +38,13 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
     return {
       standalone: false,
       why: `${applier}, but "openbao-migration:git" names no checkout in which to read the values`,
-      remedy: `Make sure that Git has the old standalone values. Then name the checkout in that config key, or resume ${who} by hand.`,
+      remedy: `Make sure that Git has the values from before the migration. Then name the checkout in that config key, or resume ${who} by hand.`,
     };
   }
   try {
     const substitution = await landing.substitution?.(ctx, release);
     const committed = await checkout.newest(substitution);
-    if (wantsRaft(committed))
+    if (hasMigrationValues(committed, method))
       return {
         standalone: false,
         why: `${committed.from} has the values for Raft, which the next upgrade of the release would apply. Revert that first`,
@@ -52,14 +53,20 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
     // Check the followed commit, too, because it may be from another branch or repository than the checkout's
     // remote.
     const followed = await landing.followedCommit?.(ctx, release);
-    if (followed !== undefined && wantsRaft({ values: await checkout.at(followed.commit, substitution) }))
+    if (
+      followed !== undefined &&
+      hasMigrationValues({ values: await checkout.at(followed.commit, substitution) }, method)
+    )
       return {
         standalone: false,
         why: `${who} follows ${followed.from}, which has the values for Raft. Revert that first`,
         remedy: UNLESS_SHARED,
       };
     return (
-      (await unmergedBranch(git)) ?? { standalone: true, why: `${committed.from} has the standalone values` }
+      (await unmergedBranch(git)) ?? {
+        standalone: true,
+        why: `${committed.from} has the values of a single server`,
+      }
     );
   } catch (error) {
     return failedProof(error);
@@ -69,7 +76,7 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
 async function checkThroughDelivery(ctx: StepContext<"git">, override: OverrideLanding): Promise<GitProof> {
   const obstacle = await override.whyGitIsNotStandalone(ctx);
   if (obstacle !== undefined) return { standalone: false, ...obstacle };
-  const why = `${deliveryOf(ctx.input).who} reports that Git renders the standalone server`;
+  const why = `${deliveryOf(ctx.input).who} reports that Git renders a single server`;
   return (ctx.input.git && (await unmergedBranch(ctx.input.git))) ?? { standalone: true, why };
 }
 

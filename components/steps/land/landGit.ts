@@ -15,6 +15,7 @@ import { land, type LandPlan, type LandResult } from "../../checkout/landing";
 import { landPlan } from "../../checkout/landPlan";
 import { readLiveInstallation } from "../../release/liveInstallation";
 import { committedPaths, findSharedFiles } from "../../checkout/sharedFiles";
+import { derivesValues } from "../../run/raftSource";
 import { LandRefusal } from "../../run/landRefusal";
 import { livePolicies } from "../../checkout/livePolicies";
 import { addedServiceValues, ownedValues } from "../../release/values/serviceValues";
@@ -191,6 +192,10 @@ async function buildLandPlan(
     await deliveryOf(input).override?.read(ctx.kube, input),
   );
   const values = { liveValues: effectiveValues(release), referred: release.merged?.referred, override };
-  const plan = landPlan(git, { ...input, serviceValues: addedServiceValues(entries), ...values }, policies);
+  const ours = {
+    serviceValues: addedServiceValues(entries),
+    keepsStore: derivesValues(input.method, entries),
+  };
+  const plan = landPlan(git, { ...input, ...ours, ...values }, policies);
   return { ...plan, ...(await deliveryOf(input).landing?.variables?.(ctx, release)) };
 }

@@ -27,6 +27,7 @@ import {
   type Membership,
 } from "./votes";
 import { stopFollowerPods, scale } from "../../server/podControl";
+import { storeFolderEnv } from "../../server/storeFolder";
 
 /**
  * The timeout for autopilot to notice that a member is gone. It reports a member as healthy for ten seconds
@@ -173,6 +174,7 @@ export async function setFollowerAside(
     name: `openbao-raft-set-aside-${ordinal}`,
     script: "rollbackAside.sh",
     files: { aside, role: "follower" },
+    env: await storeFolderEnv(ctx, ordinal),
     ordinal,
     timeoutSeconds: ctx.input.podTimeoutSeconds,
   });

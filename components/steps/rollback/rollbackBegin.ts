@@ -4,7 +4,7 @@
 // way. No restart of the server begins a copy to Raft. The migration cannot continue until the rollback ends.
 import { isEntryOf, isForward } from "../../cluster/journal";
 import { isLeftResumed } from "../../release/applyRelease";
-import { hasValuesRecord } from "../../release/values/originalValues";
+import { hasMigrationValues, hasValuesRecord } from "../../release/values/originalValues";
 import { isMarked, isPaused, recordBefore, writersOf } from "../../release/pause/pauseRecord";
 import { pauseAll, waitUntilIdle } from "../../release/pause/pausing";
 import {
@@ -48,9 +48,10 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
     const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
-    // A release that selects Raft and lacks the annotation with which this program marks it as suspended was
+    const isChanged = hasMigrationValues(release, method);
+    // A release that has the migration's values and lacks the annotation with which this program marks it as suspended was
     // handed back to the deployment tool for good (stage land), even if the journal was lost.
-    if (state.landedAt !== undefined || (valuesSelectRaft && !isMarked(release) && !state.underWay)) {
+    if (state.landedAt !== undefined || (isChanged && !isMarked(release) && !state.underWay)) {
       return {
         state: "refuse",
         hazard: "F79",
@@ -58,6 +59,8 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
       };
     }
     if (isPaused(release) && (await hasBegun(ctx))) return { state: "done", observed: { begun: true } };
+    if (method.keepsStore && !isChanged && !isMarked(release) && !state.underWay)
+      return nothingDone("it is one Raft node, and nothing is paused");
     if (
       status0?.storageType === "file" &&
       !valuesSelectRaft &&

@@ -9,7 +9,7 @@ import { writersOf, isPaused } from "../../release/pause/pauseRecord";
 import { resumeWithoutRestart } from "../land/resuming";
 import type { Step, Facts, Observation } from "../../run/step";
 import { readServerState } from "../../server/serverState";
-import { refuseRaft, refusalUnlessOnFileStorage } from "./rollbackResume";
+import { refuseRaft, refusalUnlessRolledBack } from "./rollbackResume";
 import { handBackObjects, handBackPatches } from "../../release/handBack";
 
 declare module "../../cluster/stepFacts" {
@@ -33,7 +33,7 @@ export const rollbackFlux: Step<"rollback-flux", typeof READS> = {
       const state = (await handBackPatches(ctx)).size === 0 ? "done" : "todo";
       return { state, observed: { suspended: release.suspended } };
     }
-    const refusal = await refusalUnlessOnFileStorage(ctx);
+    const refusal = await refusalUnlessRolledBack(ctx);
     if (refusal !== undefined) return refusal;
     const proof = await checkGitIsStandalone(ctx, release);
     return proof.standalone
@@ -41,7 +41,7 @@ export const rollbackFlux: Step<"rollback-flux", typeof READS> = {
       : {
           state: "refuse",
           hazard: "F69",
-          why: `the rollback is done and OpenBao is available on file storage, but the release and the CronJobs stay paused: ${proof.why}`,
+          why: `the rollback is done and OpenBao is available, but the release and the CronJobs stay paused: ${proof.why}`,
           remedy: proof.remedy ?? [],
         };
   },

@@ -6,7 +6,13 @@
 // stays paused.
 import { rollbackState } from "../../run/rollbackState";
 import type { Observation, Step } from "../../run/step";
-import { removeFollowers, replicasNow, returnToOneReplica, soleVoter, verifyOneNode } from "./shrinkToOneNode";
+import {
+  removeFollowers,
+  replicasNow,
+  returnToOneReplica,
+  soleVoter,
+  verifyOneNode,
+} from "./shrinkToOneNode";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {

@@ -1,11 +1,12 @@
 // Step rollback-resume resumes the deployment tool and the CronJobs, and ends the rollback.
-// Before: openbao-0 is available on file storage, with the old Helm values.
-// After: the paused objects are resumed if Git is known to select the standalone server. Otherwise they stay
+// Before: openbao-0 is available on its old store, with the old Helm values.
+// After: the paused objects are resumed if Git is known to select the single server. Otherwise they stay
 // paused, and the journal records why. The stored content inventories are removed, and so are objects that
 // only the values for Raft render. The rollback has ended.
 import { removeInventories } from "../../openbao/inventory/inventoryStore";
 import { checkGitIsStandalone } from "../land/gitProof";
 import { isPaused } from "../../release/pause/pauseRecord";
+import { hasMigrationValues } from "../../release/values/originalValues";
 import { labelActive } from "../../server/activeLabel";
 import { rendersRaft } from "../../server/renderedConfig";
 import { resumeWithoutRestart } from "../land/resuming";
@@ -33,7 +34,7 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
     // Once the rollback has ended, step rollback-flux resumes whatever is still paused.
     if (!rollbackState(await ctx.journal.entries()).underWay)
       return { state: "done", observed: { suspended: isPaused(release) } };
-    return (await refusalUnlessOnFileStorage(ctx)) ?? { state: "todo", observed: {} };
+    return (await refusalUnlessRolledBack(ctx)) ?? { state: "todo", observed: {} };
   },
 
   async act(ctx): Promise<Facts<"rollback-resume">> {
@@ -62,18 +63,20 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
 };
 
 /**
- * Returns a refusal unless the server is unsealed on file storage with the old Helm values. In any other
+ * Returns a refusal unless the server is unsealed on its old store with the old Helm values. In any other
  * state, resuming Flux could start a server on the wrong store (I1).
  */
-export async function refusalUnlessOnFileStorage(
+export async function refusalUnlessRolledBack(
   ctx: StepContext,
 ): Promise<Observation<"rollback-resume"> | undefined> {
-  const { status0, valuesSelectRaft } = await readServerState(ctx);
-  if (!valuesSelectRaft && status0?.storageType === "file" && !status0.sealed) return undefined;
+  const { status0, release } = await readServerState(ctx);
+  const { method } = ctx.input;
+  const isServing = status0?.storageType === (method.keepsStore ? "raft" : "file") && !status0.sealed;
+  if (isServing && !hasMigrationValues(release, method)) return undefined;
   return {
     state: "refuse",
     hazard: "F72",
-    why: `${ctx.input.release}-0 is not running unsealed on file storage with the old Helm values, so the release stays paused`,
+    why: `${ctx.input.release}-0 is not running unsealed on its old store with the old Helm values, so the release stays paused`,
     remedy: [
       "Unseal the server if it is sealed. Otherwise its log says what is wrong:",
       kubectl(["logs", `${ctx.input.release}-0`]),
@@ -87,8 +90,9 @@ export async function refusalUnlessOnFileStorage(
  * @throws Refused if the release selects Raft again (I1)
  */
 export async function refuseRaft(ctx: StepContext): Promise<boolean> {
-  const { release, valuesSelectRaft } = await readServerState(ctx);
-  if (valuesSelectRaft || (await rendersRaft(ctx))) {
+  const { release } = await readServerState(ctx);
+  const { method } = ctx.input;
+  if (hasMigrationValues(release, method) || (!method.keepsStore && (await rendersRaft(ctx)))) {
     throw new Refused(
       "the Helm values for Raft were applied again, because Git still has them. Suspend whatever applies them, and revert the change in Git",
       "I1",

@@ -17,7 +17,9 @@ export async function servingRaft(
 ): Promise<Membership | Refusal | undefined> {
   const { statefulSet, status0 } = await readServerState(ctx);
   const pods = podNames(statefulSet);
-  const mayGoOn = ctx.input.rollbackMode !== "one-node" && firstHasEveryWrite(await ctx.journal.entries());
+  // Only the former values can help a single Raft node that does not start with those for a cluster.
+  const needsLeader = ctx.input.rollbackMode === "one-node" && !ctx.input.method.keepsStore;
+  const mayGoOn = !needsLeader && firstHasEveryWrite(await ctx.journal.entries());
   if (status0?.storageType === "file" && ctx.input.rollbackMode !== "one-node") return undefined;
   const isDown = mayGoOn && (status0?.sealed !== false || pods.length === 0);
   const hasLeader = !isDown && (await leaderAfterElection(ctx, pods)) !== undefined;

@@ -1,12 +1,16 @@
 // Before: all nodes are voters, and there is one leader.
 // After: the leader has stepped down, another node has taken over within the timeout and serves every mount that worked
 // before, and all nodes are still voters. The standbys were restarted first, which has moved their clients to the leader, unless key holders would
-// have had to unseal them, or an earlier release has done the cutover. With a single node, the test is skipped.
+// have had to unseal them, or an earlier release has done the cutover. A leader that has run since it was the only Raft node is restarted instead. With a single node, the test is skipped.
 import { raftPeers } from "../../openbao/openBaoStatus";
 import { withLeaderOnly } from "../../server/leaderOnly";
-import { Refused, type Facts, type Step, type Observation } from "../../run/step";
+import { Refused, type Facts, type Step, type StepContext, type Observation } from "../../run/step";
 import { leaderAfterElection, leaderPod } from "../../server/leader";
 import { readServerState, podNames } from "../../server/serverState";
+import { outdatedPods } from "../../server/outdatedPods";
+import { restartLeader, stepDown, type Election } from "../../server/stepDown";
+import type { NextPodFields } from "../../run/stepInput";
+import { podUids } from "../../server/serverPods";
 import { waitForUnsealedStatus } from "../../server/serverWaits";
 import { until } from "../../run/until";
 import { SKIPPED } from "../../run/stepEvents";
@@ -66,8 +70,11 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
     // An earlier run may have left a follower as the leader, and a step-down would hide its dead mounts.
     const asked = await requireWorkingLeader(ctx, pods);
     return withLeaderOnly(ctx, async () => {
-      const restartedPods = await moveClientsToLeader(ctx);
-      return { ...(await handOver(ctx, pods, asked)), restartedPods };
+      const standbys = await moveClientsToLeader(ctx);
+      const before = await podUids(ctx);
+      const facts = await handOver(ctx, pods, asked, (leader) => resign(ctx, pods, leader));
+      const leaders = [...(await podUids(ctx))].filter(([pod, identity]) => before.get(pod) !== identity);
+      return { ...facts, restartedPods: { ...standbys, ...Object.fromEntries(leaders) } };
     });
   },
 
@@ -88,3 +95,16 @@ export const failoverDrill: Step<"failover-drill", typeof READS, Facts<"failover
     return { ...drill, voters, clusterId: [...ids][0] };
   },
 };
+
+/**
+ * A leader that has run since it was the only Raft node must not become a standby. It would answer reads with old data,
+ * and might keep the label of the active server.
+ */
+async function resign(
+  ctx: StepContext<NextPodFields>,
+  pods: readonly string[],
+  leader: string,
+): Promise<Election> {
+  const hasOldConfig = ctx.input.method.keepsStore && (await outdatedPods(ctx)).includes(leader);
+  return (hasOldConfig ? restartLeader : stepDown)(ctx, pods, leader);
+}

@@ -6,7 +6,7 @@ import { kubectl } from "../../config/commands";
 import { Refused, type Facts, type StepContext } from "../../run/step";
 import { untilCaughtUp } from "../../server/catchUp";
 import { leaderAfterElection, noActiveNode } from "../../server/leader";
-import { stepDown } from "../../server/stepDown";
+import { stepDown, type Election } from "../../server/stepDown";
 import { wasUnsealedTwice } from "../../server/unseal/doubleUnseal";
 import { refuseFailedTakeover } from "../../server/watchSetup";
 import { brokenMountsRefusal, type BrokenMount } from "../mountRefusal";
@@ -25,12 +25,14 @@ const REST_MS = 11_000;
 
 /**
  * @param asked the result of `requireWorkingLeader`
+ * @param resign makes the leader give up its leadership
  * @throws Refused if no other node takes over (F70), or if a mount is dead on the new leader (F71)
  */
 export async function handOver(
   ctx: StepContext<"accepted">,
   pods: readonly string[],
   asked: MountAnswers,
+  resign = (leader: string): Promise<Election> => stepDown(ctx, pods, leader),
 ): Promise<Facts<"failover-drill">> {
   let before = asked;
   for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
@@ -38,7 +40,7 @@ export async function handOver(
     const present = await leaderAfterElection(ctx, pods);
     if (present === undefined) throw noActiveNode(ctx, pods);
     if (present !== before.pod) before = await requireWorkingLeader(ctx, pods);
-    const { leader, seconds } = await stepDown(ctx, pods, before.pod);
+    const { leader, seconds } = await resign(before.pod);
     await refuseFailedTakeover(ctx, leader, seconds);
     const after = leader === before.pod ? before : await askLeaderMounts(ctx, pods);
     if (after.pod !== before.pod) {

@@ -3,6 +3,7 @@ import { at, listAt, textAt } from "../../../components/cluster/fields";
 import { record } from "../../../components/openbao/openBaoStatus";
 import { merged } from "../../../components/release/values/mergeValues";
 import type { FakeKube } from "./fakeKube";
+import { putServerConfig } from "./serverConfigMap";
 
 export const APPLICATION = "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/openbao";
 const CONFIG_MAP = "/api/v1/namespaces/openbao/configmaps/openbao-config";
@@ -135,7 +136,7 @@ export class FakeArgoCd {
     const template = { spec: { containers: [{ ...record(server), env }] } };
     try {
       this.chart?.admit("ConfigMap", values);
-      this.kube.patch(CONFIG_MAP, { data: { [HCL]: config } });
+      putServerConfig(this.kube, config);
       this.chart?.apply(values);
       this.chart?.admit("StatefulSet", values);
       this.kube.patch(STATEFUL_SET, { spec: { replicas, template } });
@@ -186,7 +187,7 @@ export class FakeArgoCd {
   private render(values: Values) {
     const ha = at(values, "server", "ha");
     if (at(ha, "enabled") !== true) return { config: this.standalone, replicas: 1, env: [] };
-    const env = [{ name: "BAO_RAFT_NODE_ID" }];
+    const env = at(ha, "raft", "setNodeId") === true ? [{ name: "BAO_RAFT_NODE_ID" }] : [];
     return { config: at(ha, "raft", "config"), replicas: at(ha, "replicas") ?? 3, env };
   }
 }

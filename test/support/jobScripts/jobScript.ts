@@ -76,6 +76,7 @@ export class JobScript {
       | "finalSnapshot.sh"
       | "guard.sh"
       | "keyProof.sh"
+      | "nodeId.sh"
       | "rollbackAside.sh"
       | "setOldRaftAside.sh"
       | "trial.sh"

@@ -112,8 +112,9 @@ export async function callsOf(run: Run): Promise<readonly string[]> {
 }
 
 /** Each run is simulated only once without a fault. The runs that follow a stage start from its checkpoint. */
-function outcomeOf({ delivery, unseal, statefulSet }: Setup, run: Run["run"] | "backup"): Promise<Outcome> {
-  const setup = { delivery, unseal, statefulSet };
+function outcomeOf(whole: Setup, run: Run["run"] | "backup"): Promise<Outcome> {
+  const { delivery, unseal, statefulSet, raftSource } = whole;
+  const setup = { delivery, unseal, statefulSet, ...(raftSource && { raftSource }) };
   const key = JSON.stringify([setup, run]);
   const plan: RunPlan | undefined = run === "backup" ? undefined : RUNS[run];
   const outcome =
@@ -219,7 +220,7 @@ async function assertStatusProtects(user: SimulatedUser, cluster: SimulatedClust
 async function recover(
   user: SimulatedUser,
   cluster: SimulatedCluster,
-  { run, restart, goesBack: wantsBack, repeats }: Omit<Interruption, "fault">,
+  { run, restart, goesBack: wantsBack, repeats, raftSource }: Omit<Interruption, "fault">,
 ): Promise<void> {
   const { servers, services, pods, kube } = cluster;
   const plan: RunPlan = RUNS[run];
@@ -255,6 +256,8 @@ async function recover(
   await followStatus(user, cluster, whyNotFinished, most);
   assertNoLoss();
   if (lastStep !== "rollback-flux") return;
+  if (raftSource !== undefined) assert.ok(cluster.hasOldConfig(), "The rollback has left another config.");
+  if (raftSource === "ha") return;
   assert.deepEqual(
     RAFT_OBJECTS.filter((path) => kube.peek(path)),
     [],
@@ -319,6 +322,7 @@ async function simulate<T>(
       delivery: setup.delivery,
       rehearsal: { throwAway: true },
       podTimeoutSeconds: 60,
+      ...(setup.raftSource && { carry: "none", snapshot: { file: "/backups/before.snap" } }),
       ...(setup.unseal === "key file" && { keyFile }),
       ...(setup.unseal === "key holders" && { unseal: "people" }),
     });

@@ -52,6 +52,7 @@ export function runJobs(kube: FakeKube, volume: Volume, servers: Servers): void 
     if (name === "openbao-raft-key-proof") return [0, { ...KEY_PROOF, largest: volume.largestFile }];
     if (name === "openbao-raft-trial") return servers.rejectsConfig ? [25, { why: "planted" }] : [0, {}];
     if (name === "openbao-raft-guard") return volume.setGuard(env["GUARD"]!);
+    if (name === "openbao-raft-node-id") volume.savedNodeId = volume.raft?.nodeId;
     if (name === "openbao-raft-carry") return volume.copy();
     if (name === "openbao-raft-rollback") return volume.rollBack("KEEP_WRITES" in env);
     return [0, { entries: 7, bytes: 1, zeroByte: 0, temp: 0, sha256: "a" }];

@@ -95,7 +95,7 @@ export class ServerPods {
   private labelActivePod(): void {
     for (const n of [0, 1, 2]) {
       const server = this.servers.running.get(`openbao-${n}`);
-      if (server?.storage !== "raft") continue;
+      if (server?.labelsItself !== true) continue;
       const labels = { "openbao-active": String(server === this.servers.active()) };
       this.kube.patch(pathOf(n), { metadata: { labels } });
     }
@@ -106,10 +106,18 @@ export class ServerPods {
     this.timers.set(n, setTimeout(change, ms));
   }
 
+  private config(): string {
+    return textAt(this.kube.peek(CONFIG_MAP), "data", CONFIG_KEY)!;
+  }
+
   private storage(): Server["storage"] {
-    return textAt(this.kube.peek(CONFIG_MAP), "data", CONFIG_KEY)!.includes('storage "raft"')
-      ? "raft"
-      : "file";
+    return this.config().includes('storage "raft"') ? "raft" : "file";
+  }
+
+  /** The environment takes precedence over the config, and the config over the file on the volume. */
+  private nodeId(n: number): string | undefined {
+    if (this.pod(n)!.spec!.containers[0]!.env?.length) return `openbao-${n}`;
+    return /node_id = "(.*)"/.exec(this.config())?.[1] ?? (n === 0 ? this.volume.savedNodeId : undefined);
   }
 
   private create(n: number): void {
@@ -123,6 +131,7 @@ export class ServerPods {
       metadata: {
         ...metadata,
         uid: `pod-${++this.starts}`,
+        creationTimestamp: new Date().toISOString(),
         labels: { [REVISION]: set.status!.updateRevision },
       },
       spec: { ...spec, volumes },
@@ -156,6 +165,8 @@ export class ServerPods {
       return this.after(n, 10_000, () => this.startServer(n, isFenced ? storage : undefined));
     this.servers.start(`openbao-${n}`, {
       storage,
+      labelsItself: storage === "raft" && this.config().includes("service_registration"),
+      isStranger: raft?.nodeId !== undefined && (this.nodeId(n) === raft.nodeId) !== (n === 0),
       store: storage === "raft" ? raft : n === 0 ? file : undefined,
     });
     this.reconcile();

@@ -12,6 +12,10 @@ export interface Server {
   /** Undefined if the server is not initialised. */
   readonly store: Store | undefined;
   sealed: boolean;
+  /** True if its config has service registration, with which it labels its own pod. */
+  readonly labelsItself?: boolean;
+  /** True if its Raft store does not know its id. Such a server never becomes active. */
+  readonly isStranger?: boolean;
   /** Only a Job's test server has this. It is called when the server is sealed, which ends it. */
   readonly onSealed?: () => void;
 }
@@ -100,7 +104,8 @@ export class Servers {
   });
 
   private isUnsealed(pod: string): boolean {
-    return this.running.get(pod)?.sealed === false;
+    const server = this.running.get(pod);
+    return server?.sealed === false && server.isStranger !== true;
   }
 
   private stepDown(): void {

@@ -7,6 +7,7 @@ import { readJournal } from "../../../components/cluster/journal";
 import { KubeError } from "../../../components/cluster/kubeClient";
 import { SCRIPTS_SECRET } from "../../../components/jobs/copyTemplate";
 import { FakeArgoCd } from "../fakes/fakeArgoCd";
+import { putServerConfig } from "../fakes/serverConfigMap";
 import { answerStartTests } from "../fakes/startTests";
 import { NS, OWNER, RELEASE, standaloneFixture, STATEFUL_SET } from "../fixtures/gateFixture";
 import { releaseSecret, revisionPath } from "../fixtures/helmRelease";
@@ -25,7 +26,12 @@ export const SETUPS = {
   statefulSet: ["OnDelete", "no init containers", "RollingUpdate"],
 } as const;
 
-export type Setup = { readonly [Key in keyof typeof SETUPS]: (typeof SETUPS)[Key][number] };
+export const RAFT_SOURCES = ["standalone", "ha"] as const;
+
+export type Setup = { readonly [Key in keyof typeof SETUPS]: (typeof SETUPS)[Key][number] } & {
+  /** The chart's mode, if the server is one Raft node with a name of its own. Otherwise it is on file storage. */
+  readonly raftSource?: (typeof RAFT_SOURCES)[number];
+};
 
 const BUDGET = "/apis/policy/v1/namespaces/openbao/poddisruptionbudgets/openbao";
 /** The objects that only the values for Raft render. */
@@ -44,7 +50,11 @@ const MOUNTS = [
   { name: "token", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" },
 ];
 
+const NODE_NAME = "first";
+
 const isHa = (values: object) => at(values, "server", "ha", "enabled") === true;
+const configIn = (values: object) =>
+  at(values, "server", ...(isHa(values) ? ["ha", "raft"] : ["standalone"]), "config");
 
 export const manifestOf = (values: object) => (isHa(values) ? RAFT_MANIFEST : "");
 
@@ -71,6 +81,7 @@ export class SimulatedCluster {
     // With the chart's default probe, a sealed server is not ready. One set-up stands for the users of another probe.
     const isReadyWhileSealed = setup.unseal === "key Secret";
     if (!isReadyWhileSealed) this.useDefaultProbe();
+    if (setup.raftSource !== undefined) this.useRaft(setup.raftSource);
     this.oldValues = at(kube.peek(RELEASE), "spec", "values") as Record<string, unknown>;
     this.pods = new ServerPods(this.fixture, volume, this.servers, isReadyWhileSealed);
     this.services = new Services(kube, this.servers);
@@ -110,6 +121,10 @@ export class SimulatedCluster {
     const { spec } = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!;
     const copies = hasCopyContainer(spec!.template) && this.kube.peek(`${NS}/secrets/${SCRIPTS_SECRET}`);
     return !isAhead || Boolean(copies) || this.servers.running.get("openbao-0")?.storage !== "file";
+  }
+
+  hasOldConfig(): boolean {
+    return at(this.kube.peek(CONFIG_MAP), "data", CONFIG_KEY) === configIn(this.oldValues);
   }
 
   /** Returns true if the journal ends with a step's failure, or with its request to the user. */
@@ -207,17 +222,26 @@ export class SimulatedCluster {
     this.fixture.patch(RELEASE, { spec: { values: { server: { readinessProbe: null } } } });
   }
 
+  private useRaft(mode: Setup["raftSource"]): void {
+    const onFiles = textAt(this.kube.peek(RELEASE), "spec", "values", "server", "standalone", "config")!;
+    const config = onFiles.replace('storage "file" {', `storage "raft" {\n  node_id = "${NODE_NAME}"`);
+    const ha = { enabled: true, replicas: 1, raft: { enabled: true, config } };
+    const server = mode === "ha" ? { standalone: null, ha } : { standalone: { config } };
+    this.fixture.patch(RELEASE, { spec: { values: { server } } });
+    this.volume.raft = { writes: [], nodeId: NODE_NAME };
+  }
+
   private applyConfigMap(values: object): void {
     this.admit("ConfigMap", values);
-    const mode = isHa(values) ? ["ha", "raft"] : ["standalone"];
-    this.kube.put(CONFIG_MAP, { data: { [CONFIG_KEY]: at(values, "server", ...mode, "config") } });
+    putServerConfig(this.kube, configIn(values));
   }
 
   private applyStatefulSet(values: Record<string, unknown>): void {
     this.admit("StatefulSet", values);
     const [server] = this.kube.peek<V1StatefulSet>(STATEFUL_SET)!.spec!.template.spec!.containers;
+    const setsNodeId = isHa(values) && at(values, "server", "ha", "raft", "setNodeId") === true;
     const containers = [
-      { ...server, volumeMounts: MOUNTS, env: isHa(values) ? [{ name: "BAO_RAFT_NODE_ID" }] : [] },
+      { ...server, volumeMounts: MOUNTS, env: setsNodeId ? [{ name: "BAO_RAFT_NODE_ID" }] : [] },
     ];
     const template = { metadata: { labels: { "helm.sh/chart": "openbao-0.29.2" } }, spec: { containers } };
     const replicas = isHa(values) ? (at(values, "server", "ha", "replicas") ?? 3) : 1;

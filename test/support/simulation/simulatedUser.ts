@@ -104,7 +104,7 @@ export class SimulatedUser {
     const [, verb, argument] = /^npm run (\w+) -- prod ?(.*)$/.exec(line) ?? [];
     const [pod = "", ordinal] = /openbao-(\d)/.exec(line) ?? [];
     if (verb === "stage") return this.stage(argument as Stage);
-    if (verb === "rollback") return this.upWithGit({ rollback: argument === "" ? "keep-writes" : true });
+    if (verb === "rollback") return this.upWithGit({ rollback: this.rollbackMode(argument) });
     if (verb === "unseal" || verb === "repair") return this.command({ unseal, repair }[verb]);
     if (verb === "restart") return this.command((command) => restart(command, CONFIRMS_RESTART));
     if (/ bao operator unseal$/.test(line)) return this.cluster.servers.unseal(pod);
@@ -114,6 +114,11 @@ export class SimulatedUser {
         metadata: { labels: { "openbao-active": "true" } },
       });
     assert.fail(`The simulation does not know the command "${line}".`);
+  }
+
+  private rollbackMode(option: string | undefined): unknown {
+    if (option === "--discard-writes") return true;
+    return this.config["carry"] === "none" ? "one-node" : "keep-writes";
   }
 
   private async stage(goal: Stage): Promise<void> {
@@ -211,8 +216,8 @@ export class SimulatedUser {
     }
     const input = readStepInput(at(inputs, "environment") as NodeJS.ProcessEnv);
     const contextOf = (step: string) => this.context({ ...input, step: (process.step = step) });
-    // The simulation has no network to probe.
-    if (input.step === "network-probe")
+    // The simulation has no network to probe, and no disk for a snapshot.
+    if (["network-probe", "snapshot"].includes(input.step))
       return contextOf(input.step).journal.append({ step: input.step, beat: "done", observed: {} });
     const script = textAt(inputs, "create")!;
     const step = (steps[script] ??= loadStep(script));
@@ -265,7 +270,7 @@ export class SimulatedUser {
     if (message.startsWith(deliveryOf(configOf(this.config)).advice.keepValues))
       this.valuesToKeep = parse(shown.snippet.join("\n")) as never;
     if (!message.includes("The chart is applied by")) return;
-    const values = message.includes("Remove these settings")
+    const values = /Remove these settings|Put back what you had/.test(message)
       ? cluster.oldValues
       : merged(cluster.values, parse(shown.snippet.join("\n")) as never);
     setTimeout(() => cluster.applyChart(values), 500);

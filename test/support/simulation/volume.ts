@@ -10,6 +10,8 @@ export interface Store {
   /** True while a server has the store open. */
   isOpen?: boolean;
   wasOpened?: boolean;
+  /** The id under which a Raft store that is older than the migration knows its only voter. */
+  readonly nodeId?: string;
 }
 
 const COPIED = { entries: 7, manifest: "a" };
@@ -22,6 +24,8 @@ export class Volume {
   /** True once a trial of the rollback has left the mount tables for file storage. */
   hasFileTables = false;
   largestFile = 1;
+  /** The content of the file node-id. */
+  savedNodeId: string | undefined;
   private copiedWrites = 0;
 
   /** guard.sh */

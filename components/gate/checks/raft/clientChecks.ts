@@ -43,8 +43,8 @@ export const clientChecks: readonly Check[] = [
           return notApplicable(`the server config sets ${DISABLE_STANDBY_READS} to false`);
         if (server.standbyReads === "not-set" && hasValuesAheadOfStop(state))
           return notApplicable("a Raft config without the setting is applied already");
-        // This program writes no config for a server that is on Raft already.
-        const isOnRaft = !state.method.fromFileStorage && valueOr(state.release, undefined)?.mode === "raft";
+        // The migration methods restore and reseed keep the Raft config that the user has written.
+        const isOnRaft = state.method.startsEmpty && valueOr(state.release, undefined)?.mode === "raft";
         const image = valueOr(state.statefulSet, undefined)?.image ?? "";
         const version = tagOf(image) ?? server0(state)?.seal.version;
         if (server.files.length > 0 && config.replicas > 1 && losesSettingInMerge(version))

@@ -17,6 +17,8 @@ import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, hasValuesAheadOfStop, server0, hasLeftOldStore } from "../../derived/progress";
 import { shortages } from "../../../cluster/quota";
 import type { ClusterState } from "../../read/clusterState";
+import type { RaftLacks } from "../../read/server/readServerConfig";
+import { isStandalone } from "../../derived/raftSource";
 import { amount } from "../../../text/text";
 import { setConfig } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
@@ -45,7 +47,8 @@ export const raftStartChecks: readonly Check[] = [
     judge: (state, config) => {
       const expected =
         "an enabled Service for the leader, no fixed cluster IP, and enough quota for the Services that the chart adds";
-      if (isOnRaft(state)) return notApplicable("the release is on Raft already");
+      if (isOnRaft(state, ({ registration }) => registration || isStandalone(state, config)))
+        return notApplicable("the release is on Raft already");
       if (hasValuesAheadOfStop(state)) {
         const service = `Service ${activeService(config.release)}`;
         const exists = valueOr(state.services, []).some(({ name }) => name === activeService(config.release));
@@ -99,7 +102,8 @@ export const raftStartChecks: readonly Check[] = [
     examines: "whether the first server has its ServiceAccount token mounted and can read it",
     judge: (state) => {
       const expected = "a token at /var/run/secrets/kubernetes.io/serviceaccount that the server can read";
-      if (isOnRaft(state)) return notApplicable("the release is on Raft already");
+      if (isOnRaft(state, ({ registration }) => registration))
+        return notApplicable("the release is on Raft already");
       return judgeObserved(state.pods, expected, (pods) => {
         const first = pods.find(({ ordinal }) => ordinal === 0);
         if (first === undefined) return notApplicable("no server runs");
@@ -134,7 +138,7 @@ export const raftStartChecks: readonly Check[] = [
     examines: "whether the server's container mounts the CA file that retry_join uses",
     judge: (state, { tls }) => {
       const expected = `a file from Secret "${tls?.caSecret ?? "?"}", whose CA this program has verified`;
-      if (tls === undefined || isOnRaft(state))
+      if (tls === undefined || isOnRaft(state, ({ joins }) => joins.length > 0))
         return notApplicable("TLS is off, or the release is on Raft already");
       const file = valueOr(state.serverConfig, undefined)?.joinCa;
       if (file === undefined) return notApplicable("no CA file for retry_join is known");
@@ -243,7 +247,10 @@ function findMount(file: string, mounts: readonly MountView[]): MountView | unde
   return containing.sort((a, b) => b.path.length - a.path.length)[0];
 }
 
-function isOnRaft(state: ClusterState): boolean {
+/** @param isAdded says whether the values for a cluster give a single Raft node what the check is about */
+function isOnRaft(state: ClusterState, isAdded: (lacks: RaftLacks) => boolean): boolean {
   if (hasLeftOldStore(state)) return true;
+  const lacks = valueOr(state.serverConfig, undefined)?.raftLacks;
+  if (state.method.keepsStore && lacks !== undefined) return !isAdded(lacks);
   return valueOr(state.release, undefined)?.mode === "raft" && !hasValuesAheadOfStop(state);
 }

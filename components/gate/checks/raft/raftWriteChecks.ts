@@ -142,7 +142,7 @@ export const raftWriteChecks: readonly Check[] = [
           ]);
         }
         // On the other migration methods the values are applied after the stop.
-        if (routes === undefined || !method.fromFileStorage)
+        if (routes === undefined || method.startsEmpty)
           return pass("no route changes before the server is stopped", expected);
         return judgeLabel(routes, namespace, expected);
       });

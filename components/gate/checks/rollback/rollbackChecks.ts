@@ -96,9 +96,10 @@ export const rollbackChecks: readonly Check[] = [
       return judgeObserved(state.journal, expected, (entries) =>
         judgeExisting(state.release, "the release", expected, (release) => {
           const progress = rollbackState(entries);
-          const resumed = release.mode === "raft" && !release.pausedByUs && !progress.underWay;
-          // If the migration keeps the server's Raft store, the server is never stopped and its old Helm
-          // values are not recorded. A missing record then does not show that the migration is complete.
+          const isOwn = state.method.keepsStore && release.haReplicas.number === 1;
+          const resumed = release.mode === "raft" && !isOwn && !release.pausedByUs && !progress.underWay;
+          // A server that was one Raft node is never stopped, and may have had values for Raft before. So a
+          // missing record does not show that its migration is complete.
           const forgotten = !state.method.keepsStore && isJournalLostAfterLanding(state, release, progress);
           return hasLanded(state) || resumed || forgotten
             ? fail(landedRefusal(progress, new Date(state.takenAt)), expected)
@@ -127,7 +128,7 @@ export const rollbackChecks: readonly Check[] = [
           return fail("a rollback in another mode is in progress", "none", finishRollback(entries));
         if (servesOnRaft(state)) return pass("the cluster has a leader", expected);
         const onFile = server0(state)?.seal.storageType === "file";
-        if (rollbackMode === "one-node")
+        if (rollbackMode === "one-node" && (onFile || !state.method.keepsStore))
           return onFile
             ? fail("the server runs on file storage", "a Raft cluster with a leader", [
                 "There is nothing to roll back. Turn the rollback off:",

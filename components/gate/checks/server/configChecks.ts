@@ -52,7 +52,7 @@ export const configChecks: readonly Check[] = [
       const expected = "no storage block and no Raft storage setting outside the chart's own server config";
       if (isDataMigrated(state)) return notApplicable("the data is on Raft already");
       // If the server is already on Raft, its storage block is not changed, so it may be in any file.
-      const keepsStorageBlock = valueOr(state.release, undefined)?.mode === "raft";
+      const keepsStorageBlock = state.method.keepsStore || valueOr(state.release, undefined)?.mode === "raft";
       // During the cutover, an unreadable config must not block the run, because that would prolong the
       // outage.
       if (cutoverIsUnderWay(state) && !state.serverConfig.known)
@@ -75,11 +75,18 @@ export const configChecks: readonly Check[] = [
         );
       });
     },
-    remedy: (config) => [
-      `Move the storage block into ${VALUES.standaloneConfig}, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. Remove the named variables from ${VALUES.extraEnvironmentVars}.`,
-      keepRest(VALUES.standaloneConfig, VALUES.extraVolumes),
-      applyValues(config),
-    ],
+    remedy: (config, _now, state) =>
+      state?.method.keepsStore === true
+        ? [
+            `Set each named variable in the storage block of the server config instead, in lower case and without BAO_RAFT_, such as node_id for BAO_RAFT_NODE_ID. Keep its value, and remove the variable from ${VALUES.extraEnvironmentVars} in the same change. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. The running server needs no restart for this.`,
+            keepRest(VALUES.extraVolumes),
+            applyValues(config),
+          ]
+        : [
+            `Move the storage block into ${VALUES.standaloneConfig}, and delete it from the other file. File storage has no credentials, and the running server needs no restart for this. If a file cannot be read, mount it from a Secret with ${VALUES.extraVolumes}. Remove the named variables from ${VALUES.extraEnvironmentVars}.`,
+            keepRest(VALUES.standaloneConfig, VALUES.extraVolumes),
+            applyValues(config),
+          ],
   },
   // See openbao vault/audit.go, validateAuditFromConfig; openbao-helm _helpers.tpl, openbao.args.
   {
@@ -94,7 +101,7 @@ export const configChecks: readonly Check[] = [
     examines: "the audit blocks in the rendered server config, if the server is already on Raft",
     judge: (state) => {
       const expected = "audit blocks with the same text in each pod";
-      if (valueOr(state.release, undefined)?.mode !== "raft")
+      if (state.method.keepsStore || valueOr(state.release, undefined)?.mode !== "raft")
         return notApplicable("this program writes the first server's values into the audit blocks itself");
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return judgeObserved(state.serverConfig, expected, (config) =>

@@ -1,7 +1,7 @@
 import { CLAIM_NAME } from "../../../openbao/initClaim";
 import { JOURNAL_NAME, isEntryOf, lastDone } from "../../../cluster/journal";
 import { peerOf } from "../../../openbao/openBaoStatus";
-import { AUTO_JOIN, podHost } from "../../../openbao/config/retryJoin";
+import { AUTO_JOIN, leadsToFirst, podHost } from "../../../openbao/config/retryJoin";
 import { copyName } from "../../../steps/backup/reseedTemplates";
 import {
   fail,
@@ -16,16 +16,20 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
+import { getsClusterValues } from "../../derived/raftSource";
+import { dependsOnPod } from "../../../openbao/config/raftStorage";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../text/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";
-import { askToSet } from "../../../config/remedy";
+import type { MigrationConfig } from "../../../config/configSchema";
+import { askToSet, type RemedyPart } from "../../../config/remedy";
 import { applyValues, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
 import { headlessService } from "../../../chart/objects";
 import { keepRest, VALUES } from "../../../chart/values";
 
 const HOUR_MS = 3_600_000;
+const WRITES_JOINS = "this program writes retry_join itself";
 
 /** Checks the preconditions that are specific to a migration method (the config key `carry`). */
 export const methodChecks: readonly Check[] = [
@@ -234,21 +238,22 @@ export const methodChecks: readonly Check[] = [
       const { method, release, serverConfig } = state;
       const first = `${config.release}-0`;
       const expected = `retry_join with leader_api_addr of ${first}.${headlessService(config.release)}, or ${AUTO_JOIN}`;
-      if (method.fromFileStorage) return notApplicable("this program writes retry_join itself");
+      if (method.fromFileStorage) return notApplicable(WRITES_JOINS);
       if (cutoverIsUnderWay(state)) return notApplicable("the cutover is in progress");
       return judgeExisting(release, "the release", expected, ({ mode }) => {
-        if (mode !== "raft") return notApplicable("this program writes retry_join itself");
+        if (mode !== "raft" && !method.keepsStore) return notApplicable(WRITES_JOINS);
         return judgeObserved(serverConfig, expected, (server) => {
+          if (getsClusterValues(state) && server?.hasEditableStorage === true)
+            return notApplicable(WRITES_JOINS);
           if (server?.joins === undefined) return unclear("no Raft config was found", expected);
           const found = `retry_join names ${shortList(server.joins) || "nobody"}`;
-          const fits = (host: string) => host === AUTO_JOIN || host.split(".")[0] === first;
-          if (server.joins.some(fits)) return pass(found, expected);
+          if (server.joins.some((host) => leadsToFirst(host, config.release))) return pass(found, expected);
           return server.joins.includes("?") ? unclear(found, expected) : fail(found, expected);
         });
       });
     },
     remedy: (config) => [
-      `Add these blocks to the storage block in ${VALUES.raftConfig}:`,
+      `Add these blocks to the storage block of the server config, which is normally in ${VALUES.raftConfig}:`,
       {
         snippet: Array.from(
           { length: config.replicas },
@@ -272,9 +277,9 @@ export const methodChecks: readonly Check[] = [
     waivable: true,
     examines:
       "the Raft node's id and address, and node_id in the rendered server config, if the server is already on Raft",
-    judge: (state, { release }) => {
-      const pod = `${release}-0`;
-      const expected = `${pod} as the node's id or in its address, and no node_id that all pods share`;
+    judge: (state, config) => {
+      const pod = `${config.release}-0`;
+      const expected = `${pod} as the node's id or in its address, and an id of its own for each pod`;
       const { method, serverConfig, statefulSet, token } = state;
       if (method.fromFileStorage || method.fromSnapshotFile)
         return notApplicable("this migration method does not start from a running Raft server");
@@ -283,18 +288,28 @@ export const methodChecks: readonly Check[] = [
         if (storageType !== "raft") return notApplicable("this program sets the node ids itself");
         return judgeObserved(token, expected, ({ peers }) =>
           judgeObserved(peers, expected, (list) => {
-            const id = valueOr(serverConfig, undefined)?.nodeId ?? "HOSTNAME";
-            const shared = id !== "HOSTNAME" && valueOr(statefulSet, undefined)?.setsNodeId !== true;
-            // The migration methods restore and reseed create a new store, which gets its address from the chart.
-            // The old node's address only matters if the store is kept.
-            const hasUnknownAddress = method.keepsStore && peerOf(list, pod) === undefined;
+            const server = valueOr(serverConfig, undefined);
+            const setsNodeId = valueOr(statefulSet, undefined)?.setsNodeId === true;
+            const { nodeId: id } = server ?? {};
+            const isRemoved = method.keepsStore && server?.hasEditableStorage === true;
+            if (id !== undefined && !dependsOnPod(id) && !setsNodeId && !isRemoved)
+              return fail(`node_id "${id}" for every pod`, expected, removeNodeId(config, id));
+            // The migration methods restore and reseed create a new store, which gets its id and address from the chart.
+            const node = peerOf(list, pod);
+            const nextId = setsNodeId ? pod : dependsOnPod(id) ? id?.replaceAll("HOSTNAME", pod) : undefined;
+            if (method.keepsStore && node !== undefined && (nextId ?? node.nodeId) !== node.nodeId)
+              return fail(
+                `node ${node.nodeId} would have the id ${nextId} after its next restart`,
+                expected,
+                [
+                  `Do not restart the server, because it could never lead with another id. Undo that change of ${setsNodeId ? VALUES.setNodeId : "node_id"}.`,
+                  applyValues(config),
+                ],
+              );
             return failIfAny(
-              [
-                ...(hasUnknownAddress
-                  ? list.map(({ nodeId, address }) => `node ${nodeId} at ${address}`)
-                  : []),
-                ...(shared ? [`node_id "${id}" for every pod`] : []),
-              ],
+              method.keepsStore && node === undefined
+                ? list.map(({ nodeId, address }) => `node ${nodeId} at ${address}`)
+                : [],
               list.map(({ address }) => address).join(", "),
               expected,
             );
@@ -302,22 +317,20 @@ export const methodChecks: readonly Check[] = [
         );
       });
     },
-    // OpenBao reads the file node-id, byte for byte, if neither its environment nor its config names the node.
-    remedy: (config, _now, state) => [
-      "If all pods share a node_id, first save it on the node's data volume, so that the node keeps it:",
-      kubectl([
-        "exec",
-        `${config.release}-0`,
-        "--",
-        "sh",
-        "-c",
-        'printf %s "$0" > /openbao/data/node-id',
-        (state && valueOr(state.serverConfig, undefined)?.nodeId) ?? "NODE_ID",
-      ]),
-      `Then remove node_id from ${VALUES.raftConfig}.`,
-      applyValues(config),
-      `If the node has another address, leave ${VALUES.clusterAddr} at the chart's default, and migrate through a snapshot:`,
+    remedy: [
+      `The other nodes cannot reach this address. Leave ${VALUES.clusterAddr} at the chart's default, and migrate through a snapshot:`,
       setConfig({ carry: "restore" }),
     ],
   },
 ];
+
+/** OpenBao reads the file node-id, byte for byte, if neither its environment nor its config names the node. */
+function removeNodeId(config: MigrationConfig, id: string): RemedyPart[] {
+  const script = 'printf %s "$0" > /openbao/data/node-id';
+  return [
+    "First save the id on the node's data volume, so that the node keeps it:",
+    kubectl(["exec", `${config.release}-0`, "--", "sh", "-c", script, id]),
+    "Then remove node_id from the storage block of the server config.",
+    applyValues(config),
+  ];
+}

@@ -28,6 +28,7 @@ import {
   standbysAreRestarting,
   server0,
 } from "../../derived/progress";
+import { getsClusterValues } from "../../derived/raftSource";
 import { withServer } from "../shared/withServer";
 import { sourceKind } from "../../../openbao/sources";
 import { amount } from "../../../text/text";
@@ -171,7 +172,9 @@ export const sourceChecks: readonly Check[] = [
         withServer(state, expected, ({ storageType }) => {
           const found = `${mode} values, storage "${storageType}"`;
           const fits = storageType === "raft" ? mode === "raft" : mode === "standalone";
-          if (fits) return pass(found, expected);
+          const selectsRaft = valueOr(state.serverConfig, undefined)?.storage === "raft";
+          if (fits || (storageType === "raft" && selectsRaft && getsClusterValues(state)))
+            return pass(found, expected);
           if (hasValuesAheadOfStop(state))
             return pass(`${found}, as the cutover needs them before the stop`, expected);
           const hasParentChart = helmRelease?.dependency !== undefined;

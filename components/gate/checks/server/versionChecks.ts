@@ -20,6 +20,7 @@ import {
   server0,
 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
+import { isStandalone } from "../../derived/raftSource";
 import { withServer } from "../shared/withServer";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { removeConfig } from "../../../config/commands";
@@ -48,7 +49,7 @@ export const versionChecks: readonly Check[] = [
       const expected = "a server config that can be converted to a Raft config";
       const isConverted = state.method.fromFileStorage
         ? cutoverIsUnderWay(state) && selectsRaft(state)
-        : valueOr(state.release, undefined)?.mode === "raft";
+        : !state.method.keepsStore && valueOr(state.release, undefined)?.mode === "raft";
       if (isConverted) return notApplicable("the release is on Raft already");
       return judgeObserved(state.serverConfig, expected, (config) => {
         if (config === undefined) {
@@ -66,7 +67,7 @@ export const versionChecks: readonly Check[] = [
     remedy: (config, _now, state) => [
       state !== undefined && hasValuesAheadOfStop(state)
         ? `Correct ${VALUES.raftConfig} in the Helm values. Do not restart the server.`
-        : `Correct ${VALUES.standaloneConfig} in the Helm values.`,
+        : `Correct ${state?.method.keepsStore === true && !isStandalone(state, config) ? VALUES.raftConfig : VALUES.standaloneConfig} in the Helm values.`,
       "If the setting is in an additional config file, correct it there.",
       applyValues(config),
     ],

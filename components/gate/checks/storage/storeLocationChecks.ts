@@ -1,18 +1,23 @@
-import type { MigrationConfig } from "../../../config/configSchema";
-import { deliveryOf } from "../../../release/deliveryOf";
-import { docsPath } from "../../../config/commands";
+import { docsPath, removeConfig, setConfig } from "../../../config/commands";
 import type { RemedyPart } from "../../../config/remedy";
 import { SNAPSHOTS_PAGE, volumeFindings, type VolumeFinding } from "../../read/volumeUsers/volumeFindings";
 import type { Volume } from "../../read/volumeUsers/volumeUser";
 import { valueOr } from "../../read/observed";
 import { MOVER } from "../../read/storage/readDataVolume";
 import type { ClusterState } from "../../read/clusterState";
-import { hasValuesAheadOfStop, isDataMigrated, isPastOldServer, isPastStage } from "../../derived/progress";
+import {
+  hasValuesAheadOfStop,
+  isDataMigrated,
+  isPastOldServer,
+  isPastStage,
+  server0,
+} from "../../derived/progress";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
 import { selectorMatchesLabels } from "../../../cluster/selector";
-import { activeService, standbyService } from "../../../chart/objects";
+import { isStandalone } from "../../derived/raftSource";
+import { isAtLeast } from "../../../text/version";
 import { VALUES } from "../../../chart/values";
 
 const BEGUN = "the cutover has stopped the old server";
@@ -49,9 +54,9 @@ export const storeLocationChecks: readonly Check[] = [
       if (place === undefined) return notApplicable("the server config names no folder for the store");
       const { path, on, words: volumeDescription, folder } = place;
       // With the migration method "none", which keeps the existing Raft store, no Job reads the store, so it
-      // may stay in a subfolder. But Raft does not create that folder on a follower's empty volume, so there
-      // must be no followers, or something must create it.
-      const mayStay = state.method.keepsStore && (replicas === 1 || place.isPrepared);
+      // may stay in a subfolder. But only OpenBao 2.7 and later create that folder on a follower's empty volume.
+      const createsFolder = isAtLeast(server0(state)?.seal.version ?? "", "2.7");
+      const mayStay = state.method.keepsStore && (replicas === 1 || place.isPrepared || createsFolder);
       if (on === "data" && !place.isOwn && (folder === "" || mayStay)) {
         if (!place.hasMover) return pass(path, expected);
         const remedy = [
@@ -104,18 +109,25 @@ export const storeLocationChecks: readonly Check[] = [
     ],
     examines: "the storage block of a release in standalone mode",
     judge: (state, config) => {
-      const expected = `standalone mode for file storage, or ${VALUES.raftConfig} for a server on Raft`;
+      const expected = "the migration method none for a Raft node in standalone mode";
       const lacks = valueOr(state.serverConfig, undefined)?.raftLacks;
       if (isPastOldServer(state)) return notApplicable(BEGUN);
+      if (state.method.keepsStore) return notApplicable("this program switches the mode itself");
       if (lacks === undefined || hasValuesAheadOfStop(state) || !isStandalone(state, config))
         return pass("the mode fits the storage block", expected);
       return fail(`${VALUES.standaloneConfig} has storage "raft"`, expected, [
         CHECK_RAFT_CONTENT,
-        "The data is on Raft already. Switch the release to HA mode with this one node, which takes one restart of the server.",
-        ...haSteps(lacks, config, state),
+        "The data is on Raft already. To keep the store, save a snapshot, and only add nodes:",
+        ...(state.method.startsEmpty ? (["reseed", "snapshot"] as const) : [])
+          .filter((key) => config[key] !== undefined)
+          .map(removeConfig),
+        setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
+        ...(state.method.startsEmpty
+          ? [`The migration method ${config.carry} needs HA mode first.`, ...haSteps(lacks, config, state)]
+          : []),
       ]);
     },
-    remedy: `Move the config to ${VALUES.raftConfig}, with retry_join and with ${VALUES.replicas} set to 1. The finding has the steps.`,
+    remedy: "Set the config key carry to none. The cutover then switches the mode itself.",
   },
   {
     id: "volume-writers",
@@ -171,16 +183,6 @@ export const storeLocationChecks: readonly Check[] = [
       "After stage land, replace a backup of the data volume with Raft snapshots, and copy whatever reads the first server's audit log for each other server. The finding has the commands.",
   },
 ];
-
-/**
- * Returns true if the release is in standalone mode. If the Helm values cannot be
- * read, the mode is inferred from the two Services that the chart only creates in HA mode.
- */
-function isStandalone({ release, services }: ClusterState, config: MigrationConfig): boolean {
-  if (deliveryOf(config).readsValues) return valueOr(release, undefined)?.mode === "standalone";
-  const haServices = [activeService(config.release), standbyService(config.release)];
-  return services.known && !services.value.some(({ name }) => haServices.includes(name));
-}
 
 function willStopServer(state: ClusterState): boolean {
   return !state.method.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);

@@ -6,9 +6,10 @@ import type { RaftLacks } from "../../read/server/readServerConfig";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 import type { ClusterState } from "../../read/clusterState";
-import { bao, kubectl, setConfig } from "../../../config/commands";
+import { bao, kubectl } from "../../../config/commands";
 import { applyValues, restartServer, unsealServer } from "../shared/remedyParts";
 import { serverValues, type ValuesYaml } from "../shared/valuesRemedy";
+import { DISABLE_STANDBY_READS_LINE } from "../../../openbao/config/standbyReads";
 import { keepRest, VALUES } from "../../../chart/values";
 
 /**
@@ -209,18 +210,16 @@ export function haSteps(
     ],
     `Move the text of ${VALUES.standaloneConfig} to ${VALUES.raftConfig}.`,
     ...(blocks.length === 0 ? [] : [["Add this to its storage block:", { snippet: blocks }] as const]),
-    ...(registration
-      ? [["Add this at its end:", { snippet: ['service_registration "kubernetes" {}'] }] as const]
-      : []),
+    [
+      "Add this at its end, as far as the config lacks it:",
+      {
+        snippet: [
+          ...(registration ? ['service_registration "kubernetes" {}'] : []),
+          DISABLE_STANDBY_READS_LINE,
+        ],
+      },
+    ],
     [applyValues(config), ...restartServer(config, state)],
-    ...(state.method.fromFileStorage
-      ? [
-          [
-            "Set the migration method for a store that is on Raft already:",
-            setConfig({ carry: "none", "snapshot.file": "raft.snap" }),
-          ] as const,
-        ]
-      : []),
   ]);
 }
 

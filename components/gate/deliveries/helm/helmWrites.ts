@@ -1,5 +1,6 @@
 // What only plain Helm adds to the dry runs of the Helm values for Raft.
 import type { KubeReader } from "../../../cluster/kubeClient";
+import { migrationMethod } from "../../../config/migrationMethod";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { ServerConfig } from "../../../openbao/config/configBlocks";
 import type { PlannedWrite } from "../../../cluster/dryRun";
@@ -28,8 +29,9 @@ export async function renderWithHelm(
   const raftConfig = await pendingConfig;
   const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
   if (recorded === undefined || subcharts(recorded).length > 0) return {};
+  const source = { raftConfig, keepsNodeId: migrationMethod(config).keepsStore };
   try {
-    return { writes: await renderedWrites(config, recorded, raftConfig, timeoutMs) };
+    return { writes: await renderedWrites(config, recorded, source, timeoutMs) };
   } catch (error) {
     if (!(error instanceof HelmError)) throw error;
     return { unrendered: error.summary };

@@ -6,6 +6,7 @@ import type { KubeObject } from "../../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../../cluster/paths";
 import { permissionName, kubePermissions, type KubePermission } from "../../../cluster/permission";
 import type { PodView } from "../../../cluster/readWorkload";
+import { migrationMethod } from "../../../config/migrationMethod";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { record } from "../../../openbao/openBaoStatus";
 import { deliveryOf } from "../../../release/deliveryOf";
@@ -83,7 +84,9 @@ export async function readRaftWrites(reader: Reader, raw: Raw): Promise<Observed
   const onFile = storage === undefined ? !wantsRaft(release) : storage === "file";
   const boundMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const { config } = reader;
-  const isAhead = await isMergedBeforeStop(config, raw);
+  const { keepsStore } = migrationMethod(config);
+  const isSoleNode = keepsStore && !config.rollback && set.spec?.replicas === 1;
+  const isAhead = isSoleNode || (await isMergedBeforeStop(config, raw));
   const read = async (kube: KubeReader): Promise<RaftWritesView> => {
     const { writes: all, ...more } =
       onFile || isAhead ? await planned(kube, config, set, release, boundMs) : { writes: [] };
@@ -128,8 +131,9 @@ async function planned(
   release: DesiredValues,
   timeoutMs: number,
 ): Promise<Planned> {
+  const { keepsStore } = migrationMethod(config);
   // If no Raft config can be built, check server-config reports the reason.
-  const raftConfig = raftTarget(kube, config, release, {}).catch(() => "");
+  const raftConfig = raftTarget(kube, config, release, { keepsStore }).catch(() => "");
   const { writes, ...failure } = await renderWithHelm(kube, config, raftConfig, timeoutMs);
   if (writes !== undefined) return { writes };
   const source = {
@@ -137,6 +141,7 @@ async function planned(
     set,
     values: effectiveValues(release),
     raftConfig: await raftConfig,
+    keepsNodeId: keepsStore,
   };
   return { writes: await raft.derivedWrites(kube, source), ...failure };
 }

@@ -1,5 +1,5 @@
 import { chartConfig } from "../../../openbao/config/chartConfig";
-import { unreachableListener } from "../../../openbao/config/clusterAddress";
+import { unreachableClusterAddress, unreachableListener } from "../../../openbao/config/clusterAddress";
 import { joinHosts, joinTargets, joinTrust, type RaftConfigOptions } from "../../../openbao/config/retryJoin";
 import type { TlsConfig } from "../../../config/platformConfig";
 import {
@@ -29,6 +29,8 @@ import { at, textAt } from "../../../cluster/fields";
 import { clean } from "../../../text/text";
 import { refuseJsonAfterAddedLine } from "../../../openbao/config/configValue";
 import { CONFIG_KEY } from "../../../chart/objects";
+import { enablesRaft } from "../../../chart/modes";
+import { hasEditableStorage } from "../../../openbao/config/raftStorage";
 import { valueIn, VALUES } from "../../../chart/values";
 
 /** A config file that the server reads in addition to the one in the chart's ConfigMap. */
@@ -64,6 +66,8 @@ export interface ServerConfigView {
   readonly storePath?: string;
   /** The settings that are missing for followers. Present only if the config already uses Raft. */
   readonly raftLacks?: RaftLacks;
+  /** True if this program can change the storage block of a server that is on Raft already. */
+  readonly hasEditableStorage: boolean;
   readonly standbyReads: StandbyReadsSetting;
   readonly cache: CacheSetting;
   readonly tls?: boolean;
@@ -94,6 +98,8 @@ export interface ServerConfigView {
   readonly nodeId?: string;
   /** The reason why other pods will not be able to reach the server's listener on Raft, if there is one. */
   readonly unreachable?: string;
+  /** The API listener's cluster_address in the rendered config, if other pods cannot reach it. */
+  readonly closedClusterAddress?: string;
   /** The reason why the config cannot be converted to a Raft config, if there is one. */
   readonly fault?: string;
   /** The reason why a server cannot run on Raft with the rendered config, if there is one. */
@@ -114,11 +120,17 @@ export function serverConfigView(
     readonly namespace: string;
     readonly replicas: number;
     readonly tls?: TlsConfig | undefined;
+    /** True if the server is one Raft node, whose config this program completes. @default false */
+    readonly keepsStore?: boolean;
   },
   { files, variables, volumes }: AdditionalConfig = NO_ADDITIONAL_CONFIG,
 ): ServerConfigView | undefined {
   const values = effectiveValues(release ?? { values: {} });
-  const source = sourceOf(valueIn(values, VALUES.standaloneConfig), configMap);
+  const isInModeHa = options.keepsStore === true && enablesRaft(values);
+  const source = sourceOf(
+    valueIn(values, isInModeHa ? VALUES.raftConfig : VALUES.standaloneConfig),
+    configMap,
+  );
   if (source === undefined) return undefined;
   const texts = files.flatMap(({ text }) => text ?? []);
   const whole = attempt(() => mergedConfig([source, ...texts])).value ?? source;
@@ -127,7 +139,7 @@ export function serverConfigView(
   const fault = attempt(() => {
     const raft = chartConfig(source, values, { ...options, ...joinTrust(options.tls) });
     refuseJsonAfterAddedLine(raft, rendered, textAt(configMap, "metadata", "labels", "helm.sh/chart"));
-    assertRaftCompatible(mergedConfig([source, ...texts]));
+    assertRaftCompatible(mergedConfig([raft, ...texts]));
   }).fault;
   const renderedFault = attempt(() => assertRaftCompatible(running)).fault;
   const isOnRaft = attempt(() => sourceStorage(running).type).value === "raft";
@@ -142,6 +154,7 @@ export function serverConfigView(
       return ["file", "raft"].includes(type) ? path?.slice(0, 1000) : undefined;
     }).value,
     raftLacks: attempt(() => raftLacks(whole, { ...options, ...joinTrust(options.tls) })).value,
+    hasEditableStorage: attempt(() => hasEditableStorage(source) && !texts.some(hasStorage)).value === true,
     standbyReads: standbyReadsSetting(rendered === "" ? whole : running),
     cache: cacheSetting(rendered === "" ? whole : running),
     tls: attempt(() => listenerTls(whole).enabled).value,
@@ -168,11 +181,12 @@ export function serverConfigView(
       return typeof id === "string" ? clean(id) : undefined;
     }).value,
     unreachable: attempt(() => {
-      const isRaft = attempt(() => joinHosts(running)).value !== undefined;
+      const isFinal = options.keepsStore !== true && attempt(() => joinHosts(running)).value !== undefined;
       const raft = () => chartConfig(source, values, { ...options, ...joinTrust(options.tls) });
-      const why = unreachableListener(isRaft ? running : mergedConfig([raft(), ...texts]));
+      const why = unreachableListener(isFinal ? running : mergedConfig([raft(), ...texts]));
       return why === undefined ? undefined : clean(why);
     }).value,
+    closedClusterAddress: attempt(() => clean(unreachableClusterAddress(running) ?? "") || undefined).value,
     ...(fault !== undefined && { fault }),
     ...(renderedFault !== undefined && { renderedFault }),
   };

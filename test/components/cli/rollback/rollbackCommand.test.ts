@@ -62,9 +62,9 @@ describe("npm run rollback", () => {
       (carry: string, ...words: string[]) =>
       () =>
         refuseUnsupportedMode(wanted(...words), { carry } as MigrationConfig);
-    assert.throws(on("none"), /prod --one-node$/);
     assert.throws(on("none", "--discard-writes"), /prod --one-node$/);
     assert.throws(on("reseed"), /prod --one-node\n.*\n.*prod --discard-writes$/);
-    for (const fits of [on("migrate"), on("none", "--one-node"), on("reseed", "--discard-writes")]) fits();
+    const supported = [on("migrate"), on("none"), on("none", "--one-node"), on("reseed", "--discard-writes")];
+    for (const fits of supported) fits();
   });
 });

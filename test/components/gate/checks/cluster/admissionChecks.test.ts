@@ -64,7 +64,7 @@ describe("the gate's dry runs (F59)", () => {
   for (const [carry, names] of [
     ["restore", ["final-snapshot", "set-aside"]],
     ["reseed", ["set-aside"]],
-    ["none", []],
+    ["none", ["node-id"]],
   ] as const) {
     it(`cover exactly the Jobs of the migration method ${carry}`, async () => {
       const more = carry === "reseed" ? { reseed: { jobs: [{ kind: "Job", name: "seed" }] } } : {};

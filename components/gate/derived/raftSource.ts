@@ -1,0 +1,44 @@
+// Answers the gate's questions about a server that was one Raft node before the migration.
+import { isForward } from "../../cluster/journal";
+import { activeService, standbyService } from "../../chart/objects";
+import { reaches, type MigrationConfig } from "../../config/configSchema";
+import { deliveryOf } from "../../release/deliveryOf";
+import { areValuesAhead } from "../../run/raftSource";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+
+type Progress = Pick<ClusterState, "method" | "journal" | "statefulSet">;
+
+/** Returns true if the server is one Raft node, and the cutover will still give it the values for a cluster. */
+export function getsClusterValues({ method, journal, statefulSet }: Progress): boolean {
+  const isAlone = (valueOr(statefulSet, undefined)?.replicas ?? 1) <= 1;
+  return isAlone && areValuesAhead(method, valueOr(journal, []));
+}
+
+/**
+ * Returns true if no migration of this server is under way or complete. Users may delete the journal after stage land,
+ * so a single node also counts as migrated if the stack's config has reached that stage.
+ */
+export function awaitsMigration({ journal, statefulSet }: Progress, { stage }: MigrationConfig): boolean {
+  const isAlone = (valueOr(statefulSet, undefined)?.replicas ?? 1) <= 1;
+  return isAlone && !valueOr(journal, []).some(isForward) && !reaches(stage, "land");
+}
+
+/**
+ * Returns true if the release is in standalone mode. If the Helm values cannot be
+ * read, the mode is inferred from the two Services that the chart only creates in HA mode.
+ */
+export function isStandalone({ release, services }: ClusterState, config: MigrationConfig): boolean {
+  if (deliveryOf(config).readsValues) return valueOr(release, undefined)?.mode === "standalone";
+  const haServices = [activeService(config.release), standbyService(config.release)];
+  return services.known && !services.value.some(({ name }) => haServices.includes(name));
+}
+
+/** Returns why the cutover restarts the node, or undefined if it keeps running (steps/cutover/prepareNode.ts). */
+export function whyNodeRestarts(state: ClusterState): string | undefined {
+  if (!getsClusterValues(state)) return undefined;
+  if (valueOr(state.statefulSet, undefined)?.restartsWithConfig === true)
+    return "its update strategy replaces the pod whenever the server config changes";
+  const address = valueOr(state.serverConfig, undefined)?.closedClusterAddress;
+  return address && `the other nodes could not reach its cluster_address ${address}`;
+}

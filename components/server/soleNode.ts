@@ -1,0 +1,28 @@
+// A single Raft node keeps running while its Helm values change, unless its pod has to change.
+import { configChecksumOf, restartsWithConfig } from "../cluster/restartMarkers";
+import type { Facts, StepContext } from "../run/step";
+import type { NextPodFields } from "../run/stepInput";
+import { joinPod } from "./joining";
+import { restartAlone } from "./restartInTurn";
+import { findPod, readStatefulSet } from "./serverPods";
+import { waitForPod, waitUntilActive } from "./serverWaits";
+
+/**
+ * Makes sure that the node is active after its Helm values have changed. It restarts only if Kubernetes is about to
+ * replace its pod anyway, or if that pod has the uid `unfitUid`.
+ */
+export async function settleNode(
+  ctx: StepContext<NextPodFields>,
+  unfitUid?: string,
+): Promise<Facts<"restart-nodes">> {
+  const name = `${ctx.input.release}-0`;
+  const [set, pod] = await Promise.all([readStatefulSet(ctx), findPod(ctx, name)]);
+  const uid = pod?.metadata?.uid;
+  const isReplaced =
+    restartsWithConfig(set) && configChecksumOf(pod) !== configChecksumOf(set.spec?.template);
+  if (uid !== undefined && (isReplaced || uid === unfitUid)) return restartAlone(ctx, name, uid);
+  await waitForPod(ctx, name);
+  await joinPod(ctx, name, 0);
+  await waitUntilActive(ctx, name);
+  return {};
+}

@@ -1,0 +1,69 @@
+// Step raft-values gives a single Raft node the Helm values for a cluster.
+// Before: step prepare-node is done, and Pulumi has stored the values that the preview showed.
+// After: those values are applied, with one replica, and openbao-0 is active with its id. It reads the new config at its
+// next start, in the failover test. It has only been restarted if Kubernetes has replaced its pod because of the new
+// config, or if the other nodes could not have reached it.
+import { replicaValues } from "../../chart/modes";
+import { peerOf } from "../../openbao/openBaoStatus";
+import { applyRelease } from "../../release/applyRelease";
+import { deliveryOf } from "../../release/deliveryOf";
+import { rememberObjects } from "../../release/edits/objectsBefore";
+import { areValuesAhead } from "../../run/raftSource";
+import { Refused, type Facts, type Observation, type Step } from "../../run/step";
+import { labelActive } from "../../server/activeLabel";
+import { checkFirstPeer } from "../../server/firstPeer";
+import { readServerState } from "../../server/serverState";
+import { settleNode } from "../../server/soleNode";
+import { proveSuccessors } from "../../server/successor/prove";
+import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
+import { askForRaftValues } from "./awaitRaftValues";
+import { rollback } from "../../config/commands";
+
+declare module "../../cluster/stepFacts" {
+  interface StepRegistry {
+    "raft-values": { file: "applyNodeValues"; facts: Restart & { nodeId: string } };
+  }
+}
+
+const READS = ["nextPodWaived", "nextStartWaived", "discardEdits", "valuesFile"] as const;
+
+export const applyNodeValues: Step<"raft-values", typeof READS, Facts<"raft-values">> = {
+  id: "raft-values",
+  reads: READS,
+  needsPause: true,
+
+  async observe(ctx): Promise<Observation<"raft-values">> {
+    if (areValuesAhead(ctx.input.method, await ctx.journal.entries())) return { state: "todo", observed: {} };
+    return { state: "done", observed: (await ctx.journal.done("raft-values"))?.observed ?? {} };
+  },
+
+  async act(ctx): Promise<Facts<"raft-values">> {
+    const delivery = deliveryOf(ctx.input);
+    const { unfitPod } = (await ctx.journal.done("prepare-node"))?.observed ?? {};
+    const current = await readServerState(ctx);
+    if (unfitPod !== undefined) await proveSuccessors(ctx, [`${ctx.input.release}-0`]);
+    await labelActive(ctx, current, true);
+    await refuseLosingEdits(ctx);
+    await rememberObjects(ctx);
+    if (delivery.userAppliesValues) await askForRaftValues(ctx);
+    else {
+      // The chart's default is 3, which would start two followers at once (H5).
+      await delivery.patchValues(ctx, replicaValues(1));
+      await applyRelease(ctx, () => Promise.resolve(undefined));
+    }
+    const restart = await settleNode(ctx, unfitPod);
+    await refuseUnplannedChanges(ctx);
+    return restart;
+  },
+
+  async verify(ctx, restart): Promise<Facts<"raft-values">> {
+    const [{ statefulSet }, peers] = await Promise.all([readServerState(ctx), checkFirstPeer(ctx)]);
+    const replicas = statefulSet.spec?.replicas;
+    if (replicas === 1) return { ...restart, nodeId: peerOf(peers, `${ctx.input.release}-0`)?.nodeId };
+    throw new Refused(
+      `the StatefulSet has ${replicas} replicas after the Helm values for a cluster were applied, expected 1`,
+      "I35",
+      ["Find out what overrides the replica count. To return to your former values:", rollback("one-node")],
+    );
+  },
+};

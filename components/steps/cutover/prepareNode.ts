@@ -1,0 +1,97 @@
+// Step prepare-node makes sure that a single Raft node can start with the config for a cluster.
+// Before: openbao-0 is the only Raft node, and is active. The release is paused, and has its own Helm values.
+// After: OpenBao has accepted the new config in a test pod. The node's id is on its volume, unless its pod's name is
+// the id. The pod has the label of the active server. The server has kept running.
+import { isEntryOf } from "../../cluster/journal";
+import { restartsWithConfig } from "../../cluster/restartMarkers";
+import { unreachableClusterAddress } from "../../openbao/config/clusterAddress";
+import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
+import { runJob } from "../../jobs/nodeJob";
+import { nodeIdJob } from "../../jobs/stepJobs";
+import { field, type ServerConfig } from "../../openbao/config/configBlocks";
+import { storageBlock } from "../../openbao/config/serverConfig";
+import { peerOf } from "../../openbao/openBaoStatus";
+import { deliveryOf } from "../../release/deliveryOf";
+import { hasValuesRecord } from "../../release/values/originalValues";
+import { expectedRendering } from "../../release/values/raftTarget";
+import { areValuesAhead } from "../../run/raftSource";
+import { VOLUME_FULL } from "../../run/setAside";
+import { verifiedByAct, type Facts, type Observation, type Step, type StepContext } from "../../run/step";
+import { storeFacts } from "../../run/storeFacts";
+import { labelActive } from "../../server/activeLabel";
+import { planConfigTrial } from "../../server/configTrial";
+import { checkFirstPeer } from "../../server/firstPeer";
+import { renderedText, serverConfig } from "../../server/renderedConfig";
+import { hasNodeId, readServerState, type ServerState } from "../../server/serverState";
+import { storeFolderEnv } from "../../server/storeFolder";
+import { runConfigTrial } from "../../server/testServer";
+
+declare module "../../cluster/stepFacts" {
+  interface StepRegistry {
+    "prepare-node": {
+      file: "prepareNode";
+      facts: {
+        nodeId: string;
+        /** The uid of the pod, if it cannot keep running with the config for a cluster. */
+        unfitPod: string;
+      };
+    };
+  }
+}
+
+/** The form of an id that OpenBao has generated, and has saved on the volume itself. */
+const GENERATED_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+
+const READS = ["performanceMultiplier", "standbyReads", "keepCache"] as const;
+
+export const prepareNode: Step<"prepare-node", typeof READS, Facts<"prepare-node">> = {
+  id: "prepare-node",
+  reads: READS,
+  needsPause: true,
+
+  async observe(ctx): Promise<Observation<"prepare-node">> {
+    const entries = await ctx.journal.entries();
+    // Once the values may have been applied, the ConfigMap no longer shows what the node has started with.
+    if (areValuesAhead(ctx.input.method, entries) && !entries.some(isEntryOf("raft-values", "act")))
+      return { state: "todo", observed: {} };
+    return { state: "done", observed: (await ctx.journal.done("prepare-node"))?.observed ?? {} };
+  },
+
+  async act(ctx): Promise<Facts<"prepare-node">> {
+    const { kube, input, journal } = ctx;
+    const [current, rendered, config, peers, entries] = await Promise.all([
+      readServerState(ctx),
+      renderedText(ctx),
+      serverConfig(ctx),
+      checkFirstPeer(ctx),
+      journal.entries(),
+    ]);
+    const { release, statefulSet, pod0 } = current;
+    if (!hasValuesRecord(release)) await deliveryOf(input).pause(ctx, release);
+    const store = { ...storeFacts(entries), keepsStore: true };
+    const expected = await expectedRendering(kube, input, release, store, rendered);
+    await runConfigTrial(ctx, await planConfigTrial(ctx, expected));
+    const { nodeId } = peerOf(peers, `${input.release}-0`)!;
+    if (!isIdSafe(nodeId, current, config)) await saveNodeId(ctx, nodeId, pod0?.spec?.nodeName);
+    await labelActive(ctx, current, true);
+    const restarts = restartsWithConfig(statefulSet) || unreachableClusterAddress(config) !== undefined;
+    return { nodeId, unfitPod: restarts ? pod0?.metadata?.uid : undefined };
+  },
+
+  verify: verifiedByAct,
+};
+
+/** Returns true if the node gets this id again, whatever becomes of the `node_id` in its config. */
+function isIdSafe(nodeId: string, { statefulSet }: ServerState, config: ServerConfig): boolean {
+  if (hasNodeId(statefulSet.spec?.template)) return true;
+  return GENERATED_ID.test(nodeId) && field(storageBlock(config).fields, "node_id") === undefined;
+}
+
+async function saveNodeId(ctx: StepContext, id: string, node: string | undefined): Promise<void> {
+  const job = nodeIdJob(ctx.input, { id, node, env: await storeFolderEnv(ctx, 0) });
+  throwUnlessSucceeded(await runJob(ctx, job), {
+    22: ["the data volume has no Raft store in the folder that the server config names", "I18"],
+    24: VOLUME_FULL,
+    29: MISSING_TOOL,
+  });
+}

@@ -1,0 +1,122 @@
+// Step rollback-former-values returns a server that was one Raft node to that node, and to its former Helm values.
+// Before: openbao-0 is the only voter. It is the leader, unless it is down and no other node has ever had a vote.
+// After: the former Helm values are applied, and the release is paused again. openbao-0 is active, and is the only Raft
+// member and the only pod. A server that was working has kept running, and reads its former config at its next start.
+import { isEntryOf } from "../../cluster/journal";
+import { isRenderedFrom } from "../../openbao/config/configValue";
+import { haRaftConfig } from "../../openbao/config/targetValues";
+import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
+import { deliveryOf } from "../../release/deliveryOf";
+import { originalValues } from "../../release/values/originalValues";
+import { addedServiceValues, replicasLayer } from "../../release/values/serviceValues";
+import { layerOf, layerPath } from "../../release/values/layers";
+import { merged } from "../../release/values/mergeValues";
+import { showValues } from "../../release/values/valuesToApply";
+import { firstHasEveryWrite, rollbackState } from "../../run/rollbackState";
+import type { Observation, Step, StepContext } from "../../run/step";
+import { keepWaiting, until } from "../../run/until";
+import { currentLeader } from "../../server/leader";
+import { scale } from "../../server/podControl";
+import { renderedText, rendersRaft } from "../../server/renderedConfig";
+import { readServerState } from "../../server/serverState";
+import { restartsWithConfig } from "../../cluster/restartMarkers";
+import { settleNode } from "../../server/soleNode";
+import { proveSuccessors } from "../../server/successor/prove";
+import { outdatedPods } from "../../server/outdatedPods";
+import { refuseLosingEdits } from "../editGuard";
+import { VALUES } from "../../chart/values";
+import {
+  removeFollowers,
+  replicasNow,
+  returnToOneReplica,
+  soleVoter,
+  verifyOneNode,
+} from "./shrinkToOneNode";
+
+declare module "../../cluster/stepFacts" {
+  interface StepRegistry {
+    "rollback-former-values": { file: "rollbackFormerValues"; facts: { replicas: number; peers: number } };
+  }
+}
+
+const READS = ["nextPodWaived", "nextStartWaived", "discardEdits", "valuesFile"] as const;
+
+export const rollbackFormerValues: Step<"rollback-former-values", typeof READS> = {
+  id: "rollback-former-values",
+  reads: READS,
+  needsPause: true,
+
+  async observe(ctx): Promise<Observation<"rollback-former-values">> {
+    const entries = await ctx.journal.entries();
+    if (!rollbackState(entries).underWay)
+      return { state: "done", observed: { note: "no rollback is under way" } };
+    // The former values have one replica, which would take the quorum from a cluster with other voters.
+    if (!firstHasEveryWrite(entries) || (await currentLeader(ctx)) !== undefined) await soleVoter(ctx);
+    return { state: "todo", observed: { replicas: await replicasNow(ctx) } };
+  },
+
+  async act(ctx) {
+    const { namespace, release, replicas } = ctx.input;
+    const first = `${release}-0`;
+    const before = await readServerState(ctx);
+    if (restartsWithConfig(before.statefulSet)) await proveSuccessors(ctx, [first]);
+    const entries = await ctx.journal.entries();
+    // Releases up to 1.5.0 changed only the replica count and the Services of such a server.
+    const isOfEarlierRelease =
+      entries.some(isEntryOf("inventory-cutover")) && !entries.some(isEntryOf("raft-values", "act"));
+    if (isOfEarlierRelease) await returnToOneReplica(ctx);
+    else if (deliveryOf(ctx.input).userAppliesValues) await askForFormerValues(ctx);
+    else await applyFormerValues(ctx);
+    // Helm may not reset a count that is unchanged in the values.
+    if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
+    // A server that cannot start with the config for a cluster keeps that config until its pod is replaced.
+    const { status0, pod0 } = await readServerState(ctx);
+    const isStuck = status0 === undefined && (await outdatedPods(ctx)).includes(first);
+    await settleNode(ctx, isStuck ? pod0?.metadata?.uid : undefined);
+    await removeFollowers(ctx, Math.max(replicas, before.statefulSet.spec?.replicas ?? 1));
+  },
+
+  verify: verifyOneNode,
+};
+
+async function applyFormerValues(ctx: StepContext<"discardEdits">): Promise<void> {
+  await pauseIfLeftResumed(ctx);
+  await refuseLosingEdits(ctx);
+  await deliveryOf(ctx.input).restoreValues(ctx, (await readServerState(ctx)).release);
+  await applyRelease(ctx, () => Promise.resolve(undefined));
+}
+
+async function askForFormerValues(ctx: StepContext): Promise<void> {
+  const { kube, input, journal } = ctx;
+  const { release } = await readServerState(ctx);
+  const layer = layerOf(await kube.find(layerPath(input.namespace, "raft")));
+  const [ours, former] = [haRaftConfig(layer), originalValues(release)?.[VALUES.raftConfig] as string];
+  const describeProblem = async (): Promise<string | undefined> => {
+    const [replicas, rendered] = await Promise.all([replicasNow(ctx), renderedText(ctx)]);
+    if (!(await rendersRaft(ctx)))
+      return "the server config no longer selects Raft. DO NOT RESTART THE SERVER, and apply its former config";
+    if (replicas !== 1) return `the StatefulSet has ${replicas} replicas`;
+    const isOurs = ours !== undefined && isRenderedFrom(rendered, ours);
+    return isOurs && !isRenderedFrom(rendered, former ?? "")
+      ? "the server's ConfigMap still has the config for a cluster"
+      : undefined;
+  };
+  if ((await describeProblem()) !== undefined) {
+    const later = replicasLayer(await replicasNow(ctx), addedServiceValues(await journal.entries()));
+    await showValues(
+      ctx,
+      `${input.release}-0 no longer needs the other nodes.`,
+      "undo",
+      merged(layer, later),
+    );
+    await until(
+      "your deployment tool to apply your former Helm values",
+      input.podTimeoutSeconds,
+      async () => {
+        const problem = await describeProblem();
+        return problem === undefined ? { value: true } : { seen: problem };
+      },
+    ).catch(keepWaiting("There is no hurry. Apply the Helm values that you had before the migration."));
+  }
+  await deliveryOf(input).restoreValues(ctx, release);
+}

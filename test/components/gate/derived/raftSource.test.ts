@@ -1,0 +1,70 @@
+import assert from "node:assert/strict";
+import { briefingOf } from "../../../../components/gate/approval/briefing";
+import { readChanges } from "../../../../components/gate/approval/plannedChanges";
+import { NONE, rendered, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
+import { configOf, RELEASE, STATEFUL_SET, type GateFixture } from "../../../support/fixtures/gateFixture";
+
+const CONFIG = configOf(NONE);
+const nodeConfig = (storage = "", rest = "") =>
+  `listener "tcp" {\n  address = "[::]:8200"\n  tls_disable = 1\n}\nstorage "raft" {\n  path = "/openbao/data"\n${storage}}\n${rest}`;
+
+/** One Raft node whose config has nothing that only a cluster needs. */
+function bareNode(mode: string, config = nodeConfig()): GateFixture {
+  const server =
+    mode === "ha"
+      ? { ha: { raft: { config, setNodeId: null } } }
+      : { ha: null, standalone: { enabled: true, config } };
+  return rendered(soleRaftFixture().patch(RELEASE, { spec: { values: { server } } }), config);
+}
+
+async function complaints(fixture: GateFixture): Promise<string[]> {
+  const { rows } = (await fixture.gate(CONFIG)).report;
+  return rows
+    .filter(({ outcome }) => ["FAIL", "UNKNOWN"].includes(outcome))
+    .map(({ check, judgement }) => `${check.id}: ${judgement.found}`);
+}
+
+async function briefing(fixture: GateFixture): Promise<string> {
+  const { lines } = briefingOf(await fixture.readState(CONFIG), CONFIG);
+  return lines.join(" ").replace(/ +/g, " ");
+}
+
+for (const mode of ["standalone", "ha"])
+  describe(`the preview for one Raft node in the mode ${mode}`, () => {
+    for (const [id, line] of Object.entries({ generated: "", named: '  node_id = "first"\n' }))
+      it(`asks for no edit if its id is ${id}`, async () => {
+        assert.deepEqual(await complaints(bareNode(mode, nodeConfig(line))), []);
+      });
+
+    it("shows how the config changes, and no value of an initialize block", async () => {
+      const initialize = 'initialize "a" {\n  request "b" {\n    path = "canary"\n  }\n}\n';
+      const fixture = bareNode(mode, nodeConfig('  node_id = "first"\n', initialize));
+      const changes = (await readChanges(fixture.kube, await fixture.readState(CONFIG), CONFIG)).join("\n");
+      for (const line of [
+        /- +node_id = "first"/,
+        /\+ +retry_join/,
+        /\+ +disable_standby_reads/,
+        /- every init/,
+      ])
+        assert.match(changes, line);
+      assert.equal(changes.includes("server.ha.enabled"), mode === "standalone");
+      assert.doesNotMatch(changes, /canary|setNodeId/);
+    });
+
+    it("announces no outage before the failover test, unless the pod has to be replaced", async () => {
+      assert.match(await briefing(bareNode(mode)), /none until stage verify/);
+      const template = { metadata: { annotations: { "openbao.hashicorp.com/config-checksum": "a" } } };
+      const spec = { updateStrategy: { type: "RollingUpdate" }, template };
+      assert.match(
+        await briefing(bareNode(mode).patch(STATEFUL_SET, { spec })),
+        /one restart in stage cutover.*update strategy/,
+      );
+    });
+
+    it("refuses a node whose id would change at its next restart", async () => {
+      const fixture = bareNode(mode, nodeConfig('  node_id = "eu-HOSTNAME"\n'));
+      assert.deepEqual(await complaints(fixture), [
+        "raft-node-names: node openbao-0 would have the id eu-openbao-0 after its next restart",
+      ]);
+    });
+  });

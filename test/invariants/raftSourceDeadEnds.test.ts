@@ -1,0 +1,66 @@
+// The dead ends of deadEnds.test.ts, for a server that is one Raft node before the migration. It has a name of its own,
+// and no service registration.
+import * as fc from "fast-check";
+import assert from "node:assert/strict";
+import { ALL_DEAD_ENDS } from "../scopes";
+import { propertyRuns } from "../support/propertyRuns";
+import { FAULTS } from "../support/simulation/faultyProcess";
+import { assertNoDeadEnd, callsOf, RESTARTS, type Run } from "../support/simulation/interruptedRun";
+import { RAFT_SOURCES, SETUPS } from "../support/simulation/simulatedCluster";
+
+const RUNS: readonly Run["run"][] = [
+  "cutover",
+  "replicas",
+  "verify",
+  "land",
+  "rollback of one node",
+  "rollback of three nodes",
+];
+const IS_WRITE = /: (create|mergePatch|replace|remove|helm|request PUT)/;
+const DELETES_FIRST_POD = /: remove .*pods\/openbao-0$/;
+
+const setups = SETUPS.delivery.flatMap((delivery, row) =>
+  RAFT_SOURCES.map((raftSource, column) => ({
+    delivery,
+    raftSource,
+    unseal: SETUPS.unseal[(row + 2 * column) % SETUPS.unseal.length]!,
+    statefulSet: "OnDelete" as const,
+  })),
+);
+
+for (const setup of setups)
+  describe(`one Raft node in the mode ${setup.raftSource} (delivery: ${setup.delivery}, unseal: ${setup.unseal})`, function () {
+    this.timeout(300_000);
+
+    it("is restarted once, in the failover test, and not by a rollback", async () => {
+      const restarts = [];
+      for (const run of RUNS)
+        restarts.push(...(await callsOf({ ...setup, run })).filter((call) => DELETES_FIRST_POD.test(call)));
+      assert.deepEqual(
+        restarts.map((call) => call.split(":")[0]),
+        ["failover-drill"],
+      );
+    });
+
+    for (const run of RUNS)
+      it(`keeps every write, and gets to the end of the run "${run}", if that fails at a random write`, async () => {
+        const writes = (await callsOf({ ...setup, run })).flatMap((name, at) =>
+          IS_WRITE.test(name) ? at : [],
+        );
+        const interruption = fc.record({
+          fault: fc.record({ kind: fc.constantFrom(...FAULTS), call: fc.constantFrom(...writes) }),
+          restart: fc.constantFrom(...(Object.keys(RESTARTS) as (keyof typeof RESTARTS)[])),
+          goesBack: fc.boolean(),
+          repeats: fc.boolean(),
+        });
+        const { seed } = propertyRuns(1);
+        await fc.assert(
+          fc.asyncProperty(fc.noBias(interruption), (one) => assertNoDeadEnd({ ...setup, run, ...one })),
+          {
+            seed: seed + writes.length,
+            numRuns: process.env[ALL_DEAD_ENDS] === "1" ? 10 : 1,
+            endOnFailure: true,
+          },
+        );
+      });
+  });
