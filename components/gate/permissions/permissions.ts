@@ -23,7 +23,7 @@ export const PERMISSIONS: readonly KubePermission[] = [
   ...kubePermissions("cutover", "list patch", "cronjobs", "batch"),
   // A rollback reads the followers' PersistentVolumeClaims. The permission is listed under the cutover, so
   // that a rollback needs no additional permissions.
-  ...kubePermissions("cutover", "get", "persistentvolumeclaims"),
+  ...kubePermissions("cutover", "get list", "persistentvolumeclaims"),
   ...kubePermissions("replicas", "list", "poddisruptionbudgets", "policy"),
   ...kubePermissions("verify", "list", "endpointslices", "discovery.k8s.io"),
   // Helm's release record is a Secret that is found by its labels, which needs list.

@@ -18,6 +18,7 @@ import { proveFollowers } from "../../server/successor/proveFollowers";
 import { wantsRaft } from "../../release/release";
 import { labelAheadOfValues } from "../../server/activeLabel";
 import { refuseLosingEdits } from "../editGuard";
+import { refuseUnknownStrategy } from "./knownStrategy";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -66,6 +67,7 @@ export const pause: Step<"pause", typeof READS> = {
     await labelAheadOfValues(ctx);
     if (!(await isPastStop(ctx))) {
       await refuseObstacle(ctx);
+      await refuseUnknownStrategy(ctx);
       // The stop repeats this proof, but a remedy may need a change of the Helm values, which the pause would hinder.
       if (!ctx.input.method.keepsStore) await proveSoleSuccessor(ctx, "cutover");
       await proveFollowers(ctx);

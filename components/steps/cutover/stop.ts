@@ -6,7 +6,6 @@
 // every start on Raft fail until the data is copied. The next pod copies the data in an init container, and then
 // starts on Raft by itself. If the pod cannot have that container, and with the other migration methods, the
 // StatefulSet is scaled to 0 instead.
-import { stringify } from "yaml";
 import { copyStateOf } from "../../cluster/copyContainer";
 import { renewLogin } from "../../run/renewLogin";
 import { adviseOnTimeout } from "../../run/until";
@@ -32,7 +31,6 @@ import {
   type StepContext,
   type Facts,
   type Observation,
-  type Refusal,
   FORGET_STEPS,
 } from "../../run/step";
 import { recordedDone } from "../../server/snapshotFile";
@@ -50,12 +48,8 @@ import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stepTitle } from "../../run/stepTitles";
 import { replacePod, stopAllServers, stopPods } from "../../server/podControl";
 import type { NextPodFields, RaftConfigFields } from "../../run/stepInput";
-import { hasKnownStrategy, mayReplacePods, updateStrategyOf } from "../../cluster/updateStrategy";
-import { helmValues, VALUES } from "../../chart/values";
-import { snippetOf } from "../../config/remedy";
-import { deliveryOf } from "../../release/deliveryOf";
-import { ownValues } from "../../release/release";
-import { clean } from "../../text/text";
+import { mayReplacePods } from "../../cluster/updateStrategy";
+import { refuseUnknownStrategy } from "./knownStrategy";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -115,7 +109,6 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
         }),
       };
     }
-    if (fromFileStorage && !hasKnownStrategy(current.statefulSet)) return unknownStrategy(ctx, current);
     const found = await Promise.all(neededToStop.map((step) => recordedDone(ctx, step)));
     if (found.includes(undefined)) {
       return {
@@ -181,22 +174,6 @@ export const stop: Step<"stop", typeof READS, Facts<"stop"> | void> = {
   next: (method) => outageSteps(method).map(({ script }) => loadStep(script)),
 };
 
-/** The step acts differently if the Helm values for Raft replace the pod, so it has to know whether they do. */
-function unknownStrategy({ input }: StepContext, { statefulSet, release }: ServerState): Refusal {
-  const values = ownValues(input, helmValues({ [VALUES.updateStrategyType]: "OnDelete" }));
-  const delivery = deliveryOf(input);
-  return {
-    state: "refuse",
-    hazard: "F91",
-    why: `the StatefulSet has updateStrategy ${clean(updateStrategyOf(statefulSet))}, and this program does not know whether the Helm values for Raft would restart the server. The server keeps running`,
-    remedy: [
-      "Add these Helm values, which are the chart's default:",
-      snippetOf(stringify(values)),
-      ...(delivery.howToAddValues?.(input, release, values) ?? [delivery.applyValues]),
-    ],
-  };
-}
-
 /**
  * Checks that the server can be stopped, and that it can be started and unsealed afterwards.
  * @returns whether the key holders will have to unseal the migrated data
@@ -207,8 +184,10 @@ async function runLastChecks(
   current: ServerState,
 ): Promise<{ needsKeyHolders: boolean }> {
   const isUp = !(await wasRestartedTooEarly(ctx, current));
-  if (isUp) await repeatPreStopSteps(ctx);
-  else
+  if (isUp) {
+    await refuseUnknownStrategy(ctx);
+    await repeatPreStopSteps(ctx);
+  } else
     ctx.log(
       "the server was restarted with the Helm values for Raft. OpenBao is NOT available until its data is migrated",
     );

@@ -1,0 +1,20 @@
+import { VALUES } from "../../chart/values";
+import { hasKnownStrategy, updateStrategyOf } from "../../cluster/updateStrategy";
+import { deliveryOf } from "../../release/deliveryOf";
+import { Refused, type StepContext } from "../../run/step";
+import { readStatefulSet } from "../../server/serverPods";
+import { clean } from "../../text/text";
+
+/**
+ * Step stop acts differently if the Helm values for Raft replace the server's pod, so it has to know whether they do.
+ * @throws Refused if the StatefulSet has an update strategy that this program does not know (F91)
+ */
+export async function refuseUnknownStrategy(ctx: StepContext): Promise<void> {
+  const statefulSet = await readStatefulSet(ctx);
+  if (!ctx.input.method.fromFileStorage || hasKnownStrategy(statefulSet)) return;
+  throw new Refused(
+    `the StatefulSet has updateStrategy ${clean(updateStrategyOf(statefulSet))}, and this program does not know whether the Helm values for Raft would restart the server. The server keeps running`,
+    "F91",
+    [`Set ${VALUES.updateStrategyType} to OnDelete, the chart's default.`, deliveryOf(ctx.input).applyValues],
+  );
+}
