@@ -78,7 +78,7 @@ export interface Delivery extends DeliveryFacts {
   readonly waitSettled: (ctx: StepContext) => Promise<void>;
   /** Merges changes into the desired Helm values, without applying them. */
   readonly patchValues: (ctx: StepContext, values: Record<string, unknown>) => Promise<void>;
-  /** Resets the desired Helm values to those from before the cutover, without applying them. */
+  /** Resets the desired Helm values to those from before the cutover, apart from the pinned ones, without applying them. */
   readonly restoreValues: (ctx: StepContext, release: Release) => Promise<void>;
   /** Once the old values are applied again, removes what the values for Raft have added, and `apply` has left. */
   readonly removeRaftObjects: (ctx: StepContext) => Promise<void>;

@@ -1,7 +1,6 @@
 import { docsPath, kubectl, setConfig, type Command } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
 import type { ReleaseName } from "./release";
-import { VALUES } from "../chart/values";
 
 /** The section of the manual for a server that has got the Helm values for Raft without a migration. */
 export const EARLY_VALUES_PAGE = "troubleshooting.md#the-values-for-raft-were-applied-too-early";
@@ -15,8 +14,6 @@ export interface DeliveryAdvice {
   readonly keepValues: string;
   /** How to get the standalone values back if the migration has no record of them. */
   readonly restoreStandalone: string;
-  /** How to keep the OpenBao version from before the migration in a rollback. */
-  readonly keepOldVersion: string;
   /** What to do if OpenBao's chart is a dependency of another chart, under a key that is not known. */
   readonly parentChart: Remedy;
   /** What may follow if somebody has resumed a paused object, as a clause after a comma. @default nothing */
@@ -48,7 +45,6 @@ export interface DeliveryAdvice {
 export const GENERAL_ADVICE: DeliveryAdvice = {
   keepValues: "keep these values where your tool reads the chart's values from",
   restoreStandalone: `The values from before the migration are not recorded, so follow the rollback by hand in ${docsPath("rollback.md")}.`,
-  keepOldVersion: `Set ${VALUES.imageTag} in the Helm values to the version from before the migration.`,
   parentChart: [
     "OpenBao's chart is a dependency of another chart here, so you have to apply the values yourself. Set the delivery to external, and the program shows them:",
     setConfig({ delivery: "external" }),

@@ -9,6 +9,7 @@ import type { Obstacle } from "../run/step";
 import type { KubeObject } from "../cluster/kubeObject";
 import type { PlannedWrite } from "../cluster/dryRun";
 import { clean } from "../text/text";
+import type { ChartId } from "../chart/defaults";
 
 /**
  * The properties and read-only queries of a delivery, which is the way in which the chart is deployed (Flux,
@@ -86,6 +87,15 @@ export interface DeliveryFacts {
    * once. If this method is absent, only the deletion of that object does.
    */
   suggestsBrokenPause?(name: ReleaseName, object: KubeObject): boolean;
+  /**
+   * Returns the chart with which the release would be applied now. It is "unchanged" if that is certain to be the chart
+   * from before the pause, and undefined if it is not known.
+   */
+  nextChart(
+    kube: KubeReader,
+    name: ReleaseName,
+    release: Release,
+  ): Promise<ChartId | "unchanged" | undefined>;
   /** Returns false if a killed run left an upgrade unfinished, so that it must be repeated. */
   isApplied(release: Release): boolean;
   /**

@@ -2,6 +2,7 @@ import type { Delivery } from "../config/deliveryConfig";
 import type { Remedy } from "../config/remedy";
 import { enablesRaft } from "../chart/modes";
 import { valueIn, VALUES } from "../chart/values";
+import { record } from "../openbao/openBaoStatus";
 
 /**
  * The release that installs the server, as steps and checks see it. Each delivery builds it from its own
@@ -137,4 +138,13 @@ export function helmReleaseOf({ namespace, release, helmRelease }: ReleaseName):
 export function ownValues<T>(name: ReleaseName, values: T): object {
   const { dependency } = helmReleaseOf(name);
   return dependency === undefined ? (values as object) : { [dependency]: values };
+}
+
+/** Returns the values for OpenBao's chart among those for the installed chart. This reverses `ownValues`. */
+export function chartValues(
+  name: ReleaseName,
+  values: Readonly<Record<string, unknown>>,
+): Record<string, unknown> {
+  const { dependency } = helmReleaseOf(name);
+  return dependency === undefined ? values : record(values[dependency]);
 }

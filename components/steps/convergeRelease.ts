@@ -8,6 +8,10 @@ import { readRelease } from "../release/releaseReader";
 import { merged } from "../release/values/mergeValues";
 import type { StepContext } from "../run/step";
 import { rendersRaft } from "../server/renderedConfig";
+import { planFileStorage, readLiveServer } from "../release/fileStorage/fileStoragePlan";
+import { hasPins, knownPins, namePins } from "../release/fileStorage/pins";
+import { pinValues } from "../release/fileStorage/pinValues";
+import type { Release } from "../release/release";
 
 /** The Helm values from before the migration, or the release's values for Raft with these changes. */
 export type ReleaseState =
@@ -19,19 +23,47 @@ export type ReleaseState =
  * @throws Refused if the values cannot be applied (F54); KubeError with reason Timeout
  */
 export async function convergeRelease(ctx: StepContext, wanted: ReleaseState, force = false): Promise<void> {
-  const delivery = deliveryOf(ctx.input);
-  const read = () => readRelease(ctx.kube, ctx.input);
-  const missing = async (): Promise<string | undefined> => {
-    const isRaft = await rendersRaft(ctx);
-    if (isRaft === (wanted.storage === "raft")) return undefined;
-    return `the server's ConfigMap still selects ${isRaft ? "Raft" : "file storage"}`;
-  };
-  const before = await read();
-  if (wanted.storage === "file") await delivery.restoreValues(ctx, before);
-  else if (!isDeepStrictEqual(merged(before.values, wanted.values ?? {}), before.values))
-    await delivery.patchValues(ctx, wanted.values ?? {});
-  const [desired, lack] = await Promise.all([read(), missing()]);
-  const isCurrent = isDeepStrictEqual(desired.values, before.values) && delivery.isApplied(desired);
+  if (wanted.storage === "file") return convergeOnFileStorage(ctx, force);
+  const before = await readRelease(ctx.kube, ctx.input);
+  if (!isDeepStrictEqual(merged(before.values, wanted.values ?? {}), before.values))
+    await deliveryOf(ctx.input).patchValues(ctx, wanted.values ?? {});
+  await applyIfNeeded(ctx, before, force, async () =>
+    (await rendersRaft(ctx)) ? undefined : "the server's ConfigMap does not select Raft yet",
+  );
+}
+
+async function convergeOnFileStorage(ctx: StepContext, force: boolean): Promise<void> {
+  const { kube, input } = ctx;
+  const [before, wasRaft] = await Promise.all([readRelease(kube, input), rendersRaft(ctx)]);
+  await pinFileStorage(ctx, before);
+  await deliveryOf(input).restoreValues(ctx, await readRelease(kube, input));
+  const readFault = async (): Promise<string | undefined> => (await readLiveServer(kube, input)).fault;
+  if (!wasRaft) return applyIfNeeded(ctx, before, force, readFault);
+  await applyIfNeeded(ctx, before, force, async () =>
+    (await rendersRaft(ctx)) ? "the server's ConfigMap still selects Raft" : undefined,
+  );
+  // A chart can render something else than its version suggests. The second round relies on none of its defaults.
+  if ((await readFault()) !== undefined) await convergeOnFileStorage(ctx, false);
+}
+
+/** Sets the config and the image that the server ran with, if the chart's defaults may no longer give it those. */
+async function pinFileStorage(ctx: StepContext, release: Release): Promise<void> {
+  const pins = knownPins((await planFileStorage(ctx.kube, ctx.input, release)).pins);
+  if (!hasPins(pins)) return;
+  ctx.log(`setting ${namePins(pins)}, so that the server does not depend on the chart's defaults`);
+  await pinValues(ctx, release, pins);
+}
+
+/** @param missing describes what the live objects still lack, or returns undefined if they are complete */
+async function applyIfNeeded(
+  ctx: StepContext,
+  before: Release,
+  force: boolean,
+  missing: () => Promise<string | undefined>,
+): Promise<void> {
+  const [desired, lack] = await Promise.all([readRelease(ctx.kube, ctx.input), missing()]);
+  const isCurrent =
+    isDeepStrictEqual(desired.values, before.values) && deliveryOf(ctx.input).isApplied(desired);
   if (isCurrent && lack === undefined && !force) return pauseIfLeftResumed(ctx);
   await applyRelease(ctx, missing);
 }

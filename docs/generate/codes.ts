@@ -512,8 +512,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Upgrade to 2.5.1 or newer first. If the trial migration failed, the message contains the server's own error.",
   ],
   I12: [
-    "OpenBao 2.7 no longer supports file storage. After an automatic update, no server can read the old store.",
-    "Pin `server.image.tag` until stage land.",
+    "OpenBao 2.7 no longer supports file storage, and chart 0.30 selects PebbleDB by default. After an automatic update, no server can read the old store.",
+    "Until stage land, pin the chart to an exact version before 0.30, or set `server.image.tag` and a whole `server.standalone.config`, which replaces the chart's default.",
   ],
   I13: [
     "An entry that is larger than Raft's `max_entry_size` makes the copy fail.",

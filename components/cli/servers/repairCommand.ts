@@ -98,7 +98,10 @@ async function restore(
   if ((hasOtherValues || withdraws) && !(await allPaused(ctx))) await pauseAll(ctx);
   const isOverwritten = await deliveryOf(ctx.input).reclaim(ctx, hasOtherValues);
   if (withdraws) return ctx.log("The data is still in file storage.", await withdrawRaftValues(ctx));
-  const isRaft = needsRaftValues(facts) || wantsRaft(await readRelease(ctx.kube, ctx.input));
+  const isRaft =
+    ctx.input.method.keepsStore ||
+    needsRaftValues(facts) ||
+    wantsRaft(await readRelease(ctx.kube, ctx.input));
   if (isOverwritten) await convergeRelease(ctx, { storage: isRaft ? "raft" : "file" }, true);
   // Until the data is on Raft, and in a rollback, the steps decide which servers run.
   if (!needsRaftValues(facts)) return;

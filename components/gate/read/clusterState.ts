@@ -59,6 +59,7 @@ import { readVolumeUsers, type VolumeUsersView } from "./volumeUsers/readVolumeU
 import type { BackupKey } from "../../steps/localBackupFile";
 import type { FluxState } from "../deliveries/flux/readFlux";
 import { readEdits, type EditsView } from "./readEdits";
+import { readWayBack, type WayBackView } from "./readWayBack";
 
 /**
  * The state of the cluster, read once without changing anything. The object is immutable and contains no
@@ -192,6 +193,8 @@ export interface ClusterState extends FluxState {
   readonly helm: Observed<HelmView | undefined>;
   /** Describes the edits of the live objects that applying the chart would undo without the user's consent. */
   readonly lostEdits: Observed<EditsView | undefined>;
+  /** Undefined unless the config asks for a rollback to file storage. */
+  readonly wayBack: Observed<WayBackView | undefined>;
   readonly cronJobs: Observed<
     readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
   >;
@@ -329,6 +332,7 @@ export async function readClusterState(
     settings: reader.read(`the ConfigMap ${SETTINGS_NAME}`, (kube) => readSettings(kube, config.namespace)),
     unsealers: readUnsealers(reader, cluster.set),
     raftWrites: readRaftWrites(reader, cluster),
+    wayBack: readWayBack(reader, cluster.releaseObject),
     lostEdits: readEdits(reader, cluster.releaseObject, servers.servers),
     rehearsal,
     stackTarget: observe("this stack's outputs", reader.timeoutMs, async () => access.stackTarget?.()),

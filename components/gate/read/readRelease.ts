@@ -7,6 +7,7 @@ import { serviceValuesIn } from "../../release/values/serviceValues";
 import { helmReleaseView, type HelmReleaseView } from "../deliveries/flux/helmReleaseView";
 import { modeOf, type ChartMode } from "../../chart/modes";
 import { valueIn, VALUES } from "../../chart/values";
+import { standaloneConfig } from "../../openbao/config/targetValues";
 
 /**
  * A Helm value together with its YAML type. The type matters, because the chart renders 3 replicas if the
@@ -39,6 +40,8 @@ export interface ReleaseView extends HelmReleaseView {
   readonly mode: ChartMode;
   readonly haReplicas: ScalarView;
   readonly imageTag: ScalarView;
+  /** True if the Helm values have a server config for the mode standalone. */
+  readonly hasStandaloneConfig: boolean;
   readonly podManagementPolicy?: string;
   readonly dataSize?: string;
   readonly dataClass?: string;
@@ -85,6 +88,7 @@ export function releaseView(release: Release, namespace: string): ReleaseView {
     mode: modeOf(values),
     haReplicas: scalar(valueIn(values, VALUES.replicas)),
     imageTag: scalar(valueIn(values, VALUES.imageTag)),
+    hasStandaloneConfig: standaloneConfig(values) !== undefined,
     podManagementPolicy: textAt(valueIn(values, VALUES.podManagementPolicy)),
     dataSize: textAt(valueIn(values, VALUES.dataStorage), "size"),
     dataClass: textAt(valueIn(values, VALUES.dataStorage), "storageClass"),

@@ -35,6 +35,8 @@ import { NOTE } from "../../run/stepEvents";
 import { untilApplied } from "../untilApplied";
 import { syncedEdits } from "./syncedEdits";
 import { UNLESS_SHARED } from "../deliveryAdvice";
+import { valueIn, VALUES } from "../../chart/values";
+import { pinnedValues } from "../fileStorage/pins";
 
 /**
  * The delivery for a chart that Argo CD renders from a Helm source. During the pause, automatic sync is off and other
@@ -90,9 +92,9 @@ export const argocdDelivery: Delivery = {
 
   patchValues: patchOverlay,
 
-  async restoreValues(ctx) {
+  async restoreValues(ctx, release) {
     await removeLayers(ctx);
-    await writeOverlay(ctx, {});
+    await writeOverlay(ctx, pinnedValues(release));
   },
 };
 
@@ -186,7 +188,7 @@ async function apply(ctx: StepContext, missing: () => Promise<string | undefined
   const application = await kube.get<KubeObject>(pin.path);
   await kube.mergePatch(secret, { metadata: { annotations: { [SYNC_STATE]: "running" } } });
   // A rollback prunes the added objects later, when OpenBao is available again.
-  const pruned = Object.keys(values).length === 0 ? pin.added : [];
+  const pruned = valueIn(values, VALUES.ha) === undefined ? pin.added : [];
   const syncs = objectsByWave(application, input, pruned).map((objects) => syncWith(pin, values, objects));
   await avoidWebhooks(ctx, await waitForRunningSync(ctx, application));
   await runSyncs(ctx, application, syncs);

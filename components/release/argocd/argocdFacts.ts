@@ -3,7 +3,7 @@ import { appliedBy, appliedByFlux, type DeliveryFacts } from "../deliveryFacts";
 import { externalFacts } from "../external/externalFacts";
 import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions";
 import { whyPauseIsBroken } from "./brokenPause";
-import { pinnedRelease } from "./pinnedRelease";
+import { pinnedRelease, readPin } from "./pinnedRelease";
 import { noServer } from "../liveRelease";
 
 export const argocdFacts: DeliveryFacts = {
@@ -44,6 +44,11 @@ export const argocdFacts: DeliveryFacts = {
   find: pinnedRelease,
   read: async (kube, name) => (await pinnedRelease(kube, name)) ?? noServer(name),
   whyPauseIsBroken,
+  // The pinned revision fixes a chart, but not its dependencies, which Argo CD may resolve again.
+  async nextChart(kube, name) {
+    const isDependency = (await readPin(kube, name))?.valuePaths.some((path) => path.length > 0);
+    return isDependency === true ? undefined : "unchanged";
+  },
   isApplied: (release) => release.lastApply.ready === "True",
 
   fits({ flux, tool, application, noApplication }) {

@@ -20,6 +20,8 @@ import { NotMerged } from "../../run/awaitedMerge";
 import { isEntryOf } from "../../cluster/journal";
 import { docsPath } from "../../config/commands";
 import { UNLESS_SHARED } from "../deliveryAdvice";
+import { askForPins } from "../fileStorage/askForPins";
+import { readLiveServer } from "../fileStorage/fileStoragePlan";
 
 export const argocdLanding: OverrideLanding = {
   source: async (kube, name) => valuesSource(await serverApplication(kube, name)),
@@ -50,9 +52,18 @@ export const argocdLanding: OverrideLanding = {
             remedy: `Revert that commit, and sync the Application. ${UNLESS_SHARED}`,
           }
         : undefined;
+    const isOnFiles = (await readLiveServer(ctx.kube, ctx.input)).storage === "file";
+    const ifChartHasChanged = [
+      "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.",
+      ...(await askForPins(ctx, true)),
+    ];
     return {
-      why: `${difference.text}, so Git may select Raft`,
-      remedy: `Open the diff in Argo CD. If it switches the server to Raft, revert that commit. Otherwise terminate the operation that blocks syncs, and sync the Application. ${UNLESS_SHARED}`,
+      why: `${difference.text}, so Git may select Raft or another chart`,
+      remedy: [
+        `Open the diff in Argo CD. If it switches the server to Raft, revert that commit. ${UNLESS_SHARED}`,
+        ...(isOnFiles ? ifChartHasChanged : []),
+        "Once the diff keeps the server's storage and version, terminate the operation that blocks syncs, and sync the Application.",
+      ],
     };
   },
 };

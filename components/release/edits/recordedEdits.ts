@@ -3,7 +3,6 @@
 import { at } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { record } from "../../openbao/openBaoStatus";
 import { recordedRelease } from "../record/helmName";
 import {
   deployedOf,
@@ -13,7 +12,7 @@ import {
   type HelmRevision,
 } from "../record/helmRecord";
 import { objectsOf } from "../record/manifestObjects";
-import { effectiveValues, helmReleaseOf, type Release, type ReleaseName } from "../release";
+import { chartValues, effectiveValues, type Release, type ReleaseName } from "../release";
 import type { ApplyMethod } from "./afterApply";
 import { notCompared, placeOf, titleOf, wholeObject, type Comparison, type Edit } from "./edit";
 import { hasValues, keepingValues } from "./keepingValues";
@@ -72,15 +71,10 @@ export async function recordedEdits(
     return (
       needed !== undefined &&
       hasValues(effectiveValues(release), needed) &&
-      !hasValues(chartValues(name, recorded), needed)
+      !hasValues(chartValues(name, recorded.config), needed)
     );
   };
   return { ...comparison, edits: edits.filter((edit) => !isPending(edit)) };
-}
-
-function chartValues(name: ReleaseName, { config }: HelmRecord): Record<string, unknown> {
-  const { dependency } = helmReleaseOf(name);
-  return dependency === undefined ? config : record(config[dependency]);
 }
 
 async function compareManifest(
@@ -89,7 +83,7 @@ async function compareManifest(
   recorded: HelmRecord,
   method: ApplyMethod,
 ): Promise<Comparison> {
-  const appliedValues = chartValues(name, recorded);
+  const appliedValues = chartValues(name, recorded.config);
   const editsOf = async (wanted: KubeObject): Promise<Edit[] | undefined> => {
     const { kind = "" } = wanted;
     if (!BUILT_IN.test(kind) && !CUSTOM.test(kind)) return undefined;

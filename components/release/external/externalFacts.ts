@@ -35,6 +35,8 @@ export const externalFacts: DeliveryFacts = {
   path: ({ namespace }) => pauseSecretPath(namespace),
   find: liveRelease,
   read: async (kube, name) => (await liveRelease(kube, name)) ?? noServer(name),
+  // The user's tool may install another chart. Step rollback-ask-values therefore checks what it has rendered.
+  nextChart: (_kube, _name, { chart }) => Promise.resolve(chart),
   isApplied: () => true,
 
   fits({ flux, tool, helm }) {

@@ -12,7 +12,6 @@ const PATCH_FILE = "file-storage.yaml";
 export const fluxAdvice: DeliveryAdvice = {
   keepValues: "keep these values by merging them into spec.values in the source of the HelmRelease",
   restoreStandalone: `In the HelmRelease, set ${VALUES.standaloneEnabled} to true and ${VALUES.haEnabled} to false, and leave it suspended (${docsPath("rollback.md")}).`,
-  keepOldVersion: `Set ${VALUES.imageTag} to the version from before the migration, or pin the chart to its exact version from then. Make the change in the live HelmRelease and also in Git, which Flux follows again after the rollback.`,
   parentChart: [
     ...askToSet(
       "helmRelease.dependency",

@@ -11,6 +11,7 @@ import { rollback } from "../../config/commands";
 import { condition, type HelmRelease } from "./helmRelease";
 import { withoutLeaseCheck } from "../../access/uncheckedWriter";
 import { isRollbackStep } from "../../cluster/stepIds";
+import { keepImageTag } from "./fluxPins";
 
 /**
  * How long Flux may retry an upgrade that failed before Helm stored a revision, for example because the
@@ -29,6 +30,7 @@ export async function applyOnce(
   missing: () => Promise<string | undefined>,
   retryMs = RETRY_MS,
 ): Promise<void> {
+  await keepImageTag(ctx);
   const resumed = await setReleaseSuspended(ctx, false);
   const generation = resumed.metadata?.generation ?? 0;
   logProgress(ctx, "waiting for Flux to upgrade the release");

@@ -10,6 +10,7 @@ import { fluxAdvice } from "./fluxAdvice";
 import { forceNow, PAUSED_SPEC, remediationLeftOn } from "./fluxPause";
 import { describeConflict, fieldConflicts, OWNERS_ANNOTATION } from "./fieldConflicts";
 import type { Obstacle } from "../../run/step";
+import { nextFluxChart } from "./nextChart";
 
 const GROUP = "helm.toolkit.fluxcd.io";
 
@@ -90,6 +91,7 @@ export const fluxFacts: DeliveryFacts = {
     if (object.spec?.suspend !== true && !isApplying) return true;
     return fieldsChangedBySomebody(of, ownChart(of, object)) !== undefined;
   },
+  nextChart: nextFluxChart,
   // Flux finishes an interrupted upgrade by itself, so only the state of the live objects matters.
   isApplied: () => true,
 

@@ -1,5 +1,5 @@
 import type { EveryStep } from "../../cluster/stepFacts";
-import { differenceLine, valueDifferences } from "../values/valueDifferences";
+import { differenceLine, valueDifferences, type ValueDifference } from "../values/valueDifferences";
 import { ownedValues } from "../values/serviceValues";
 import { ownersNow } from "./fieldConflicts";
 import { appliedSince, describeReadyCondition, runSeconds, type Kustomization } from "./fluxObjects";
@@ -30,9 +30,12 @@ import {
 import { isSourceReadable, refreshSource, STAYS_PAUSED } from "./followedSource";
 import { sourceOf } from "./fluxSources";
 import { reconcileKustomization } from "./gitRun";
-import { isResourceSet } from "./resourceSet";
+import { isDisabled, isResourceSet } from "./resourceSet";
 import { NotMerged } from "../../run/awaitedMerge";
-import { pathOf, VALUES } from "../../chart/values";
+import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values";
+import { planFileStorage, readLiveServer } from "../fileStorage/fileStoragePlan";
+import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins";
+import { addPins, removePins } from "./fluxPins";
 
 /**
  * Resumes the HelmRelease and the Kustomization or ResourceSet that applies it. That owner is resumed first, while
@@ -49,9 +52,11 @@ export async function resumeFromGit(
 ): Promise<void> {
   const path = releasePath(ctx.input);
   const owner = ownerPath(release);
-  const patched = await restoreReleaseSettings(ctx, release, before[path]);
+  const settled = await restoreReleaseSettings(ctx, release, before[path]);
+  const patched = await removePins(ctx, settled);
   if (owner !== undefined) await resumeOwner(ctx, owner, before[owner], patched);
   else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
+  await keepFileStorage(ctx, patched);
   const patch = unpausePatch(before[path]);
   const annotations = { ...patch.metadata.annotations, [VALUES_ANNOTATION]: null, ...requestNow() };
   await ctx.kube.mergePatch(path, { ...patch, metadata: { annotations } });
@@ -125,11 +130,7 @@ async function resumeOwner(
     },
   );
   const now = requireHelmRelease(await readRelease(ctx.kube, ctx.input));
-  const differences = valueDifferences(
-    now.spec?.values ?? {},
-    release.spec?.values ?? {},
-    await ownedValues(ctx),
-  );
+  const differences = await ownedDifferences(ctx, now, release);
   if (differences.length === 0) {
     const same = now.metadata?.generation === release.metadata?.generation;
     ctx.log(
@@ -178,9 +179,7 @@ async function resumeResourceSets(
   const absent = wantsRaft(fluxRelease(release)) ? await valuesNotInTemplate(ctx, path) : [];
   const now = requireHelmRelease(await readRelease(ctx.kube, ctx.input));
   const faults = [
-    ...valueDifferences(now.spec?.values ?? {}, release.spec?.values ?? {}, await ownedValues(ctx)).map(
-      differenceLine,
-    ),
+    ...(await ownedDifferences(ctx, now, release)).map(differenceLine),
     ...absent.map((value) => `${value} (missing)`),
   ];
   if (faults.length === 0) return ctx.log(`the template of ResourceSet ${name} has the HelmRelease's values`);
@@ -200,6 +199,54 @@ async function resumeResourceSets(
       "The server was not touched: the ResourceSet and the HelmRelease are paused again, with their values as before",
     "F69",
     "Set these values in spec.values of the HelmRelease in that template, and merge the change.",
+  );
+}
+
+/** Compares only the values that the migration sets. Git may add others to a section that was empty. */
+async function ownedDifferences(
+  ctx: StepContext,
+  now: HelmRelease,
+  before: HelmRelease,
+): Promise<ValueDifference[]> {
+  const owned = await ownedValues(ctx);
+  const ownedIn = ({ spec }: HelmRelease): HelmValues =>
+    helmValues(valuesAsRecord(spec?.values ?? {}, owned));
+  return valueDifferences(ownedIn(now), ownedIn(before));
+}
+
+/**
+ * Makes sure after a rollback that the HelmRelease, as its manifest has it, starts the server on file storage. The chart
+ * may have changed during the pause, in Git or through a version range.
+ * @throws ChartHasChanged if Git lacks a value for that
+ */
+async function keepFileStorage(ctx: StepContext, before: HelmRelease): Promise<void> {
+  const { kube, input } = ctx;
+  if (isLanding(ctx) || (await readLiveServer(kube, input)).storage !== "file") return;
+  const release = await readRelease(kube, input);
+  const { chart, pins } = await planFileStorage(kube, input, release);
+  if (!hasPins(pins)) return;
+  const owners = await pausedOwners(kube, before);
+  // An owner that the user had suspended has not applied Git, and will not.
+  if (
+    owners.length === 0 ||
+    owners.some(({ object }) => pauseStateOf(object).suspended || isDisabled(object))
+  ) {
+    await kube.mergePatch(releasePath(input), {
+      spec: { values: ownValues(input, helmValues(knownPins(pins))) },
+    });
+    return askToKeepPins(ctx, pins, "spec.values in the manifest of the HelmRelease");
+  }
+  await pauseAgain(
+    ctx,
+    owners.map(({ path }) => path),
+    requireHelmRelease(release),
+    before,
+  );
+  await addPins(ctx, release, knownPins(pins));
+  throw new ChartHasChanged(
+    `OpenBao is available on file storage, but Flux and the CronJobs stay paused: Flux would apply ${chart}, with which the server may not start on its file storage unless Git sets ${namePins(pins)}`,
+    "F69",
+    ["Add this to spec.values of the HelmRelease in Git, and merge it:", ...showPins(input, pins)],
   );
 }
 

@@ -1,5 +1,5 @@
-import { originalValues, restorePatch, valuesRecord } from "../values/originalValues";
-import { logProgress, type StepContext } from "../../run/step";
+import { exactPatch, originalValues, restorePatch, valuesRecord } from "../values/originalValues";
+import { logProgress } from "../../run/step";
 import { until, adviseOnTimeout } from "../../run/until";
 import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import type { Delivery } from "../delivery";
@@ -12,15 +12,14 @@ import { helmFacts } from "./helmFacts";
 import { readRelease } from "../releaseReader";
 import { helm } from "../../config/commands";
 import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
-import { mergedChanges } from "../values/mergeValues";
 import { helmLanding } from "./helmLanding";
 import { ownedValues } from "../values/serviceValues";
-import type { ServerConfig } from "../../openbao/config/configBlocks";
-import { standaloneConfig } from "../../openbao/config/targetValues";
 import { untilApplied } from "../untilApplied";
 import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
-import { helmValues, VALUES } from "../../chart/values";
+import { VALUES } from "../../chart/values";
+import { askToKeepPins, pinnedValues, pinsOf } from "../fileStorage/pins";
+import { merged } from "../values/mergeValues";
 
 const VERSION_TIMEOUT_MS = 10_000;
 
@@ -78,7 +77,11 @@ export const helmDelivery: Delivery = {
     await writePauseSecret(ctx, annotations);
   },
 
-  resume: removePauseSecret,
+  async resume(ctx, release) {
+    if (!wantsRaft(release))
+      askToKeepPins(ctx, pinsOf(release), "your values file, before your next Helm upgrade");
+    await removePauseSecret(ctx);
+  },
 
   async waitIdle(ctx) {
     // If a killed run of this program left a pending revision, nobody else will end it.
@@ -116,14 +119,8 @@ export const helmDelivery: Delivery = {
     const deployed = deployedOf(await helmRevisions(ctx.kube, plainRelease(ctx.input)));
     const config = deployed === undefined ? {} : helmRecord(deployed).config;
     await removeLayers(ctx);
-    const patch = restorePatch(config, original, await ownedValues(ctx)) ?? {};
-    const removed = standaloneConfig(config) === undefined ? await earlierStandaloneConfig(ctx) : undefined;
-    await writeOverlay(
-      ctx,
-      removed === undefined
-        ? patch
-        : mergedChanges(patch, helmValues({ [VALUES.standaloneConfig]: removed })),
-    );
+    const restored = merged(config, restorePatch(config, original, await ownedValues(ctx)) ?? {});
+    await writeOverlay(ctx, exactPatch(config, merged(restored, pinnedValues(release))) ?? {});
   },
 
   // The other upgrade is accepted, and the migration's values go on top of its values.
@@ -143,17 +140,3 @@ export const helmDelivery: Delivery = {
     if (!wantsRaft(release)) await helmDelivery.restoreValues(ctx, release);
   },
 };
-
-/**
- * Finds the server config for file storage in Helm's history. The release loses it if somebody upgrades it with the
- * commit of stage land while a rollback is still possible.
- */
-async function earlierStandaloneConfig({ kube, input }: StepContext): Promise<ServerConfig | undefined> {
-  for (const revision of (await helmRevisions(kube, plainRelease(input), true)).reverse()) {
-    if (!["deployed", "superseded"].includes(revision.status)) continue;
-    const values = helmRecord(revision).config;
-    const config = standaloneConfig(values);
-    if (config !== undefined || !wantsRaft({ values })) return config;
-  }
-  return undefined;
-}

@@ -76,6 +76,8 @@ export const helmFacts: DeliveryFacts = {
     };
   },
 
+  nextChart: (_kube, _name, { chart }) => Promise.resolve(chart),
+
   // A killed run of this program leaves the release half upgraded.
   isApplied: (release) => release.lastApply.ready === "True",
 

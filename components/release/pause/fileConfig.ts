@@ -1,13 +1,15 @@
-// Keeps a copy of the server config for file storage while the user's own tool applies the Helm values for Raft. This
-// program cannot revert those values, but with the copy it can let the old server survive a restart.
+// Keeps a copy of the server config for file storage if this program cannot read the user's Helm values. With the copy, it
+// can let the old server survive a restart, and a rollback does not depend on the chart's default config.
 import { disowningPatch } from "../../cluster/fieldOwners";
 import { at } from "../../cluster/fields";
 import { configMapsPath } from "../../cluster/paths";
 import type { StepContext } from "../../run/step";
 import { renderedStorage } from "../liveRelease";
-import type { Release } from "../release";
-import { pauseSecretPath } from "./pauseSecret";
+import type { Release, ReleaseName } from "../release";
+import { pauseSecretPath, storedIn } from "./pauseSecret";
 import { configMapName } from "../../chart/objects";
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
 
 /** The key of the pause Secret that has the ConfigMap's data, as JSON. The number is the version of that format. */
 const FILE_CONFIG_KEY = "file-config-1.json";
@@ -23,19 +25,27 @@ export async function keepFileConfig({ kube, input }: StepContext): Promise<void
   await kube.mergePatch(pauseSecretPath(input.namespace), { data });
 }
 
+/** Returns the copy as a ConfigMap, or undefined if none was kept. */
+export async function keptFileConfig(
+  kube: KubeReader,
+  { namespace }: ReleaseName,
+): Promise<KubeObject | undefined> {
+  const data = storedIn<object>(await kube.find<KubeObject>(pauseSecretPath(namespace)), FILE_CONFIG_KEY);
+  return data && ({ data } as KubeObject);
+}
+
 /**
  * Writes the copy back into the server's ConfigMap.
  * @throws Error if there is no copy
  */
 export async function restoreFileConfig({ kube, input }: StepContext): Promise<void> {
   const secret = pauseSecretPath(input.namespace);
-  const copy = at(await kube.get(secret), "data", FILE_CONFIG_KEY);
-  if (typeof copy !== "string") throw new Error("no copy of the config for file storage was kept");
+  const copy = await keptFileConfig(kube, input);
+  if (copy === undefined) throw new Error("no copy of the config for file storage was kept");
   await kube.mergePatch(secret, { metadata: { annotations: { [RESTORED_ANNOTATION]: "true" } } });
   const path = configMapsPath(input.namespace, configMapName(input.release));
-  const data: unknown = JSON.parse(Buffer.from(copy, "base64").toString());
   // If this program stayed the field's manager, the next server-side apply of the user's tool would get a conflict.
-  const patch = disowningPatch(await kube.mergePatch(path, { data }));
+  const patch = disowningPatch(await kube.mergePatch(path, copy));
   if (patch !== undefined) await kube.mergePatch(path, patch);
 }
 

@@ -2,7 +2,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import { record } from "../../openbao/openBaoStatus";
 import { recordedRelease } from "./helmName";
 import { helmRecord, helmRevisions, type HelmRecord } from "./helmRecord";
-import { type ReleaseName, type Release, helmReleaseOf } from "../release";
+import { type ReleaseName, type Release, chartValues } from "../release";
 import type { StepContext } from "../../run/step";
 
 /** The newest revision of a Helm release. */
@@ -37,7 +37,6 @@ export async function appliedValues(
   ctx: StepContext,
   release: Release,
 ): Promise<Readonly<Record<string, unknown>> | undefined> {
-  const { dependency } = helmReleaseOf(ctx.input);
   const config = (await appliedByHelm(ctx.kube, ctx.input, release))?.recorded.config;
-  return dependency === undefined ? config : config && record(config[dependency]);
+  return config && chartValues(ctx.input, config);
 }

@@ -44,6 +44,7 @@ export async function raftValuesToApply(
  * Shows the user which Helm values to change in their own deployment tool.
  * @param change "set" to add the values; "undo" to restore the values from before the migration
  * @param valuesFile the file into which the values are also written
+ * @param more what else the user has to change in the same apply
  * @throws Refused if `valuesFile` cannot be written (F65)
  */
 export async function showValues(
@@ -52,6 +53,7 @@ export async function showValues(
   change: "set" | "undo",
   values: object,
   valuesFile?: string,
+  more: readonly RemedyPart[] = [],
 ): Promise<void> {
   const { namespace, release } = ctx.input;
   const set = await ctx.kube.get<KubeObject>(`${statefulSetsPath(namespace)}/${release}`);
@@ -74,6 +76,7 @@ export async function showValues(
       : []),
     // The other requests only add to the values that have the server config for Raft.
     ...(change === "set" && haRaftConfig(values) !== undefined ? [ONLY_FOR_MIGRATED_SERVERS] : []),
+    ...more,
     ...conditions(wrapper, application),
   ]);
   // Record in the journal when the step began to wait for the user.

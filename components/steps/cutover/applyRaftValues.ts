@@ -62,7 +62,7 @@ export async function recordOldObjects(ctx: StepContext<"discardEdits">): Promis
   if (await rendersRaft(ctx)) return;
   await refuseLosingEdits(ctx);
   await rememberObjects(ctx);
-  if (deliveryOf(ctx.input).userAppliesValues) await keepFileConfig(ctx);
+  if (!deliveryOf(ctx.input).readsValues) await keepFileConfig(ctx);
 }
 
 /**

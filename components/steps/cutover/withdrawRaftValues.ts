@@ -16,6 +16,8 @@ import { rendersRaft } from "../../server/renderedConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { convergeRelease } from "../convergeRelease";
 import { isGoingDown } from "./applyRaftValues";
+import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { askForPins } from "../../release/fileStorage/askForPins";
 
 const REVERT_VALUES =
   "Your deployment tool still has the Helm values for Raft. Revert them there, and apply them again when the next run asks for them. With Argo CD, sync by hand, because the automatic sync is off.";
@@ -29,9 +31,12 @@ export async function withdrawAfter(ctx: StepContext, error: Error): Promise<voi
   if (!(await hasValuesAheadOfData(ctx).catch(() => false))) return;
   const outcome = await whilePaused(ctx, withdrawRaftValues).catch(async (failure: Error) => {
     const cause = failure instanceof Refused ? failure.why : failure.message;
-    return (await rendersRaft(ctx).catch(() => true))
+    const { fault } = await readLiveServer(ctx.kube, ctx.input).catch(() => ({
+      fault: "its config may select Raft",
+    }));
+    return fault !== undefined
       ? [
-          `DO NOT RESTART the server: it would stay down, because its config selects Raft and could not be restored (${cause}). This command tries again:`,
+          `DO NOT RESTART the server: it would stay down, because ${fault}, and that could not be undone (${cause}). This command tries again:`,
           own("repair"),
         ]
       : [
@@ -56,7 +61,11 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
   if (isStopped || isGoingDown(ctx, now) || !(isPaused(release) || isLeftResumed(release))) return false;
   const hasOldPod =
     status0 === undefined ? !hasNodeId(statefulSet.spec?.template) : status0.storageType === "file";
-  return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)));
+  // An earlier withdrawal may have left the defaults of a chart that has changed during the pause.
+  const hasFault = async (): Promise<boolean> =>
+    entries.some(isEntryOf(["stop", "ask-raft-values"], "act")) &&
+    (await readLiveServer(ctx.kube, ctx.input)).storage !== "file";
+  return hasOldPod && (now.valuesSelectRaft || (await rendersRaft(ctx)) || (await hasFault()));
 }
 
 /**
@@ -78,6 +87,6 @@ export async function withdrawRaftValues(ctx: StepContext): Promise<RemedyPart[]
   }
   await endBackOff(ctx, `${ctx.input.release}-0`);
   return delivery.userAppliesValues
-    ? ["The server's ConfigMap was set back to file storage.", REVERT_VALUES]
+    ? ["The server's ConfigMap was set back to file storage.", REVERT_VALUES, ...(await askForPins(ctx))]
     : ["The Helm values for Raft were taken back, and the server stays on file storage."];
 }

@@ -15,6 +15,9 @@ import { wasFileConfigRestored } from "../../release/pause/fileConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { merged } from "../../release/values/mergeValues";
+import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { askForPins } from "../../release/fileStorage/askForPins";
+import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -34,7 +37,8 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
     if (!valuesSelectRaft && !entries.some(({ step }) => step === "ask-raft-values"))
       return { state: "done", observed: { note: "the values for Raft were never asked for" } };
     const done = await ctx.journal.done("rollback-ask-values");
-    if (!valuesSelectRaft && done !== undefined) return { state: "done", observed: done.observed };
+    const { fault } = await readLiveServer(ctx.kube, ctx.input);
+    if (fault === undefined && done !== undefined) return { state: "done", observed: done.observed };
     return { state: "todo", observed: { flipped: valuesSelectRaft, node: pod0?.spec?.nodeName } };
   },
 
@@ -55,8 +59,8 @@ export const rollbackAskValues: Step<"rollback-ask-values"> = {
   },
 
   async verify(ctx): Promise<Facts<"rollback-ask-values">> {
-    const { valuesSelectRaft } = await readServerState(ctx);
-    if (valuesSelectRaft) throw new Error("the server's ConfigMap selects Raft again");
+    const { fault } = await readLiveServer(ctx.kube, ctx.input);
+    if (fault !== undefined) throw new Error(`somebody has changed the Helm values again: ${fault}`);
     return { rendered: "file" };
   },
 };
@@ -68,22 +72,51 @@ async function toolHasRaftValues(ctx: StepContext): Promise<boolean> {
 }
 
 async function untilValuesReverted(ctx: StepContext): Promise<void> {
-  if (!(await toolHasRaftValues(ctx))) return;
-  const { statefulSet, status0 } = await readServerState(ctx);
+  if (await toolHasRaftValues(ctx)) await askToRemoveRaftValues(ctx);
+  await askForFileStorage(ctx);
+}
+
+async function askToRemoveRaftValues(ctx: StepContext): Promise<void> {
   const added = serviceLayer(addedServiceValues(await ctx.journal.entries()));
   const values = merged(await raftValuesToApply(ctx.kube, ctx.input.namespace), added);
+  const { isAvailable, replicas, state } = await readAvailability(ctx);
+  const quorum =
+    isAvailable && replicas > 1
+      ? " Once you remove the values below, only one node is left, and it has no quorum: from then on OpenBao is NOT available until this run has ended."
+      : "";
+  await showValues(ctx, `${state}${quorum}`, "undo", values, undefined, await askForPins(ctx));
+  const what = "your deployment tool to apply the Helm values from before the migration";
+  await until(what, ctx.input.podTimeoutSeconds, async () =>
+    (await toolHasRaftValues(ctx)) ? { seen: "the server's objects still select Raft" } : { value: true },
+  ).catch(keepWaiting(`${state} Apply the change only while the rollback is running.`));
+}
+
+/** The old values may not be enough, because the user's tool may have installed a chart with other defaults. */
+async function askForFileStorage(ctx: StepContext): Promise<void> {
+  const readFault = async (): Promise<string | undefined> =>
+    (await readLiveServer(ctx.kube, ctx.input)).fault;
+  const fault = await readFault();
+  if (fault === undefined) return;
+  const { state } = await readAvailability(ctx);
+  await releaseStatefulSetFields(ctx);
+  ctx.log(`${state} The server would not start on its file storage, because ${fault}.`, [
+    ...(await askForPins(ctx)),
+    "Then apply the chart again.",
+  ]);
+  await until("your deployment tool to apply those Helm values", ctx.input.podTimeoutSeconds, async () => {
+    const seen = await readFault();
+    return seen === undefined ? { value: true } : { seen };
+  }).catch(keepWaiting(`${state} Do not restart a server. Apply the values that are shown above.`));
+}
+
+async function readAvailability(
+  ctx: StepContext,
+): Promise<{ isAvailable: boolean; replicas: number; state: string }> {
+  const { statefulSet, status0 } = await readServerState(ctx);
   const replicas = statefulSet.spec?.replicas ?? 0;
   const isAvailable = replicas > 1 ? (await currentLeader(ctx)) !== undefined : status0?.sealed === false;
   const state = isAvailable
     ? "Nothing was stopped yet."
     : "OpenBao is NOT available until your old values are applied and the rollback has finished.";
-  const quorum =
-    isAvailable && replicas > 1
-      ? " Once you remove the values below, only one node is left, and it has no quorum: from then on OpenBao is NOT available until this run has ended."
-      : "";
-  await showValues(ctx, `${state}${quorum}`, "undo", values);
-  const what = "your deployment tool to apply the Helm values from before the migration";
-  await until(what, ctx.input.podTimeoutSeconds, async () =>
-    (await toolHasRaftValues(ctx)) ? { seen: "the server's objects still select Raft" } : { value: true },
-  ).catch(keepWaiting(`${state} Apply the change only while the rollback is running.`));
+  return { isAvailable, replicas, state };
 }

@@ -22,6 +22,7 @@ import { readServerState } from "../../server/serverState";
 import { proveSoleSuccessor } from "../../server/successor/prove";
 import { docsPath } from "../../config/commands";
 import type { RollbackMode } from "../../config/rollbackMode";
+import { keepRunningImage, refuseUnlessWayBack } from "./wayBack";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -95,11 +96,16 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
 
   async act(ctx) {
     const { release, isMigrated } = await readServerState(ctx);
-    // The stop repeats this proof, but by then the followers may have lost their votes.
-    if (isMigrated && ctx.input.rollbackMode !== "one-node") await proveSoleSuccessor(ctx, "rollback");
+    // The stop repeats these checks, but by then the followers may have lost their votes.
+    const leavesRaft = isMigrated && ctx.input.rollbackMode !== "one-node";
+    if (leavesRaft) {
+      await refuseUnlessWayBack(ctx);
+      await proveSoleSuccessor(ctx, "rollback");
+    }
     if (!isPaused(release)) await pauseAll(ctx);
     await endLeaderOnly(ctx);
     await removeCopyContainer(ctx);
+    if (leavesRaft) await keepRunningImage(ctx);
   },
 
   verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.rollbackMode }),

@@ -16,6 +16,7 @@ import { readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
 import { deliveryOf } from "../../release/deliveryOf";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice";
+import { ChartHasChanged } from "../../release/fileStorage/pins";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -49,7 +50,13 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
     }
     // Resume even if the HelmRelease is no longer suspended, because a killed run may have left the other
     // objects paused.
-    await resumeWithoutRestart(ctx);
+    try {
+      await resumeWithoutRestart(ctx);
+    } catch (error) {
+      // Step rollback-flux repeats this, and shows the remedy.
+      if (error instanceof ChartHasChanged) return { suspended: true, why: error.why };
+      throw error;
+    }
     return { suspended: false, git: proof.why };
   },
 

@@ -22,6 +22,7 @@ import { keyPlace } from "../../openbao/keys/keySource";
 import { refuseUnwatchedOutage } from "../../run/unwatched";
 import { stopAllServers } from "../../server/podControl";
 import { proveSoleSuccessor } from "../../server/successor/prove";
+import { refuseUnlessWayBack } from "./wayBack";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -98,6 +99,7 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
   },
 
   async act(ctx) {
+    await refuseUnlessWayBack(ctx);
     // The old values are applied during the outage, unless the user has applied them already.
     if (!deliveryOf(ctx.input).userAppliesValues) await refuseLosingEdits(ctx);
     if (ctx.input.rollbackMode === "keep-writes") await assertReadyToKeepWrites(ctx);

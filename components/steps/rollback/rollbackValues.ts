@@ -1,13 +1,13 @@
 // Step rollback-values restores the Helm values from before the migration, and starts the server.
 // Before: only the file storage is at the root of the volume. The release has a record of its old Helm values.
-// After: the release has its old values again. They have been applied once, the release is paused
-// again, and the StatefulSet has one replica.
+// After: the release has its old values again, and the server's old config and image if the chart's defaults have
+// changed. They have been applied once, the release is paused again, and the StatefulSet has one replica.
 import { deliveryOf } from "../../release/deliveryOf";
 import { isLeftResumed } from "../../release/applyRelease";
 import { convergeRelease } from "../convergeRelease";
 import { originalValues } from "../../release/values/originalValues";
 import { isPaused } from "../../release/pause/pauseRecord";
-import { rendersRaft } from "../../server/renderedConfig";
+import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
 import {
   Refused,
   type Step,
@@ -20,7 +20,9 @@ import { setGuard } from "../../server/volumeGuard";
 import { isEntryOf } from "../../cluster/journal";
 import { readServerState, type ServerState } from "../../server/serverState";
 import { kubectl, docsPath } from "../../config/commands";
-import { scale } from "../../server/podControl";
+import { scale, stopServer } from "../../server/podControl";
+import { rollbackState } from "../../run/rollbackState";
+import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -39,7 +41,10 @@ export const rollbackValues: Step<"rollback-values"> = {
     const leftOpen = isLeftResumed(current.release);
     const applied = deliveryOf(ctx.input).isApplied(current.release);
     const isRestored = !current.valuesSelectRaft && replicas > 0 && !leftOpen && applied;
-    if (isRestored && !(await rendersRaft(ctx)) && !(await isGuardLeft(ctx, current))) {
+    const { fault } = await readLiveServer(ctx.kube, ctx.input);
+    // Once the release is resumed, a chart that no longer fits the server is not the rollback's to correct.
+    const isOver = !isPaused(current.release) && !rollbackState(await ctx.journal.entries()).underWay;
+    if (isRestored && (fault === undefined || isOver) && !(await isGuardLeft(ctx, current))) {
       return { state: "done", observed: { rendered: "file", replicas } };
     }
     if (!isPaused(current.release) && !leftOpen) {
@@ -77,6 +82,7 @@ export const rollbackValues: Step<"rollback-values"> = {
     // That step normally removes the guard (the placeholder for vault.db that blocks a start on Raft), so
     // remove it here.
     if (status0?.storageType === "file") await setGuard(ctx, "none", pod0?.spec?.nodeName);
+    else if (await hasStartedWrongly(ctx)) await stopServer(ctx);
     // If no Helm upgrade was needed, the StatefulSet still has the 0 replicas that step rollback-stop set.
     if ((await readServerState(ctx)).statefulSet.spec?.replicas !== 1) {
       await scale(ctx.kube, namespace, name, 1);
@@ -86,7 +92,9 @@ export const rollbackValues: Step<"rollback-values"> = {
   async verify(ctx): Promise<Facts<"rollback-values">> {
     const { valuesSelectRaft, statefulSet } = await readServerState(ctx);
     const replicas = statefulSet.spec?.replicas ?? 0;
-    if (valuesSelectRaft || (await rendersRaft(ctx))) throw new Error("the release still selects Raft");
+    if (valuesSelectRaft) throw new Error("the release still selects Raft");
+    const { fault } = await readLiveServer(ctx.kube, ctx.input);
+    if (fault !== undefined) throw new Error(`the server would not start on its file storage: ${fault}`);
     if (replicas !== 1) {
       throw new Refused(`the StatefulSet has ${replicas} replicas after the rollback, expected 1`, "I35", [
         "Scale the StatefulSet to one replica:",
@@ -96,6 +104,12 @@ export const rollbackValues: Step<"rollback-values"> = {
     return { rendered: "file", replicas };
   },
 };
+
+/** Returns true if the pod has started with what a chart's defaults gave it, before the values were corrected. */
+async function hasStartedWrongly(ctx: StepContext): Promise<boolean> {
+  const { pod0, status0 } = await readServerState(ctx);
+  return isAfterFileStorage(serverTag(pod0)) || status0?.storageType === "pebbledb";
+}
 
 /** Returns true if step stop may have set the guard, which stays when the values for Raft are taken back. */
 async function isGuardLeft({ journal }: StepContext, { release, status0 }: ServerState): Promise<boolean> {

@@ -1,5 +1,6 @@
 import type { StepContext } from "../../run/step";
-import { rendersRaft } from "../../server/renderedConfig";
+import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
 import type { ServerState } from "../../server/serverState";
 
 /**
@@ -7,8 +8,11 @@ import type { ServerState } from "../../server/serverState";
  * rollback does not stop such a server again.
  */
 export async function runsOnFileStorage(ctx: StepContext, current: ServerState): Promise<boolean> {
-  if (current.status0?.storageType === "file") return true;
+  if (current.status0 !== undefined) return current.status0.storageType === "file";
   if (current.valuesSelectRaft || current.isMigrated || (current.statefulSet.spec?.replicas ?? 0) === 0)
     return false;
-  return (await ctx.journal.done("rollback-swap")) !== undefined && !(await rendersRaft(ctx));
+  // With OnDelete, the pod keeps an image that the StatefulSet no longer has.
+  if (isAfterFileStorage(serverTag(current.pod0))) return false;
+  if ((await ctx.journal.done("rollback-swap")) === undefined) return false;
+  return (await readLiveServer(ctx.kube, ctx.input)).fault === undefined;
 }

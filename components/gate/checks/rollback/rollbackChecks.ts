@@ -1,4 +1,4 @@
-import { isEntryOf, type EntryKind } from "../../../cluster/journal";
+import { isEntryOf } from "../../../cluster/journal";
 import { WRITE_KEEPING_MODES, TO_FILE_STORAGE, requestedRollbackMode } from "../../../config/rollbackMode";
 import { missingVotePaths } from "../../../openbao/raftVotes";
 import {
@@ -19,13 +19,13 @@ import {
   judgeExisting,
   unclear,
   type Check,
+  type Judgement,
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { isDataMigrated, server0, isPausedBeforeStop, phaseIn, hasLanded } from "../../derived/progress";
 import type { ReleaseView } from "../../read/readRelease";
 import type { ClusterState } from "../../read/clusterState";
 import { valuesTag } from "../server/versionChecks";
-import { tagOf } from "../../../openbao/imageTag";
 import { finishRollback, leaveRollback, startRaft } from "./rollbackRemedies";
 import { docsPath, kubectl, rollback, setConfig } from "../../../config/commands";
 import { writePolicy } from "../shared/remedyParts";
@@ -37,8 +37,9 @@ import { newestProof } from "../../../openbao/keys/unsealMethod";
 import { isFirstClaimReplaced } from "../../derived/replacedVolume";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
-import { isExact, plainVersion } from "../../../text/version";
+import { versionNumbers } from "../../../text/version";
 import { VALUES } from "../../../chart/values";
+import type { MigrationConfig } from "../../../config/configSchema";
 
 const STAY_ON_RAFT = [
   "Stay on Raft, and repair the cluster there. Turn the rollback off:",
@@ -336,13 +337,17 @@ export const rollbackChecks: readonly Check[] = [
     rollbackModes: TO_FILE_STORAGE,
     hazard: {
       ids: ["I12", "F39"],
-      loss: "openbao-0 would not start again, because OpenBao 2.7 no longer supports file storage",
+      loss: "openbao-0 would not start on its file storage, because OpenBao 2.7 has none, and chart 0.30 selects PebbleDB by default",
     },
     severity: "block",
     waivable: true,
-    examines: `${VALUES.imageTag} and the chart's version in the HelmRelease; the StatefulSet's image`,
-    judge: (state) => judgeRollbackVersion(state),
-    remedy: (config) => deliveryOf(config).advice.keepOldVersion,
+    isAnnounced: true,
+    examines: `the chart that the rollback applies, ${VALUES.imageTag} and ${VALUES.standaloneConfig} in the Helm values and in Helm's history, and the pods' images`,
+    judge: judgeWayBack,
+    remedy: (config) => [
+      `Set ${VALUES.imageTag} to the full version that the servers run, if that is older than 2.7. The rollback sets the server config itself.`,
+      deliveryOf(config).applyValues,
+    ],
   },
   {
     id: "rollback-loss",
@@ -391,41 +396,20 @@ function servesOnRaft(state: ClusterState): boolean {
   return wanted > 0 && active && isDataMigrated(state);
 }
 
-function judgeRollbackVersion(state: ClusterState) {
-  const expected = "an OpenBao version before 2.7, which still supports file storage";
-  const journalHas = (step: string, kind: EntryKind) =>
-    valueOr(state.journal, []).some(isEntryOf(step, kind));
-  if (journalHas("rollback-values", "done") || !(isDataMigrated(state) || journalHas("flip", "act")))
-    return notApplicable("the rollback applies no chart");
-  return judgeExisting(state.release, "the release", expected, (release) => {
+function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
+  const expected = "a server config for file storage, and an OpenBao before 2.7";
+  const isOnFiles = server0(state)?.seal.storageType === "file";
+  if (isOnFiles && (valueOr(state.renderedStorage, undefined) ?? "file") === "file")
+    return notApplicable("the server runs on file storage");
+  return judgeExisting(state.wayBack, "the release", expected, ({ chart, pinned, obstacle }) => {
+    if (obstacle !== undefined) return fail(obstacle.why, expected, obstacle.remedy);
     const tag = valuesTag(state);
-    return tag === undefined
-      ? judgeChart(release, valueOr(state.statefulSet, undefined)?.image ?? "", expected)
-      : judgeFileStorageSupport(tagOf(`x:${tag}`), `${VALUES.imageTag} ${tag}`, expected);
+    if (tag !== undefined && versionNumbers(tag).length < 2)
+      return unclear(`${VALUES.imageTag} ${tag} names no version`, expected);
+    if (pinned.length === 0) return pass(`${chart} starts the server on file storage`, expected);
+    const who = deliveryOf(config).userAppliesValues ? "asks you for" : "sets";
+    return pass(`${chart} may have other defaults, so the rollback ${who} ${pinned.join(" and ")}`, expected);
   });
-}
-
-/**
- * Judges whether the chart would install an OpenBao that supports file storage. If the chart's version is a
- * range, the verdict is "unknown", because Flux picks the newest matching chart. With `delivery: helm`, the
- * chart in Helm's record of the release is used.
- */
-function judgeChart({ chart, chartVersion, runningChart }: ReleaseView, image: string, expected: string) {
-  const found = `chart ${chart} ${chartVersion}`.trim();
-  if (!isExact(chartVersion))
-    return unclear(`${found} may bring a newer OpenBao, and ${VALUES.imageTag} is not set`, expected);
-  const runs = plainVersion(chartVersion) === plainVersion(runningChart ?? chartVersion);
-  const version = runs ? tagOf(image) : undefined;
-  return version === undefined
-    ? pass(found, expected)
-    : judgeFileStorageSupport(version, `${found}, image tag ${version}`, expected);
-}
-
-function judgeFileStorageSupport(version: string | undefined, found: string, expected: string) {
-  const parts = /^(\d{1,4})\.(\d{1,4})/.exec(version ?? "");
-  if (parts === null) return unclear(`${found} names no version`, expected);
-  const [major, minor] = parts.slice(1).map(Number) as [number, number];
-  return major < 2 || (major === 2 && minor < 7) ? pass(found, expected) : fail(found, expected);
 }
 
 function judgeLostWrites(state: ClusterState) {

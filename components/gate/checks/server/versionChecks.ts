@@ -32,6 +32,7 @@ import { VALUES } from "../../../chart/values";
 const REFUSED = "check source-supported refuses this server";
 /** OpenBao 2.7 has removed file storage, seals and plugins, so that upgrade belongs after the migration. */
 const UPGRADE_TO = "2.6";
+const TAG_IS_NOT_ENOUGH = `The tag alone does not keep the file storage, because the chart's default config selects PebbleDB from chart 0.30 on. Write the server's config, with storage "file", into ${VALUES.standaloneConfig}, or pin the chart to an exact version before 0.30.`;
 
 /** Checks the server's config, its listener's TLS settings, and the OpenBao version. */
 export const versionChecks: readonly Check[] = [
@@ -194,32 +195,42 @@ export const versionChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I12"],
-      loss: "the cutover or a rollback installs the newest matching chart or image, which may be a different OpenBao version",
+      loss: "an update of the chart or the image brings another OpenBao version, or another storage, to the server's next restart",
     },
     severity: "warn",
     waivable: true,
-    examines: `${VALUES.imageTag} and the chart's version in the release`,
+    examines: `${VALUES.imageTag}, ${VALUES.standaloneConfig} and the chart's version in the release`,
     judge: (state) => {
-      const expected = `a full version in ${VALUES.imageTag}, or an exact chart version`;
-      return judgeExisting(state.release, "the release", expected, ({ chart, chartVersion }) => {
+      const expected = `an exact chart version, or a full version in ${VALUES.imageTag} and a server config of your own`;
+      return judgeExisting(state.release, "the release", expected, (release) => {
         const tag = valuesTag(state);
-        if (tag !== undefined) {
-          const one = versionNumbers(tag).length >= 3 || tag.includes("@sha256:");
-          return (one ? pass : fail)(`${VALUES.imageTag} ${tag}`, expected);
-        }
-        const found = `chart ${chart} ${chartVersion}`.trim();
-        return isExact(chartVersion) ? pass(found, expected) : fail(`${found}, and no tag`, expected);
+        if (tag !== undefined && versionNumbers(tag).length < 3 && !tag.includes("@sha256:"))
+          return fail(`${VALUES.imageTag} ${tag}`, expected);
+        const chart = `chart ${release.chart} ${release.chartVersion}`.trim();
+        if (isExact(release.chartVersion)) return pass(chart, expected);
+        if (tag === undefined) return fail(`${chart}, and no tag`, expected);
+        return needsDefaultConfig(state)
+          ? fail(`${chart}, and the chart's default server config`, expected)
+          : pass(`${VALUES.imageTag} ${tag}`, expected);
       });
     },
     remedy: (config, _now, state) => pinVersion(config, state),
   },
 ];
 
+/** Returns true if the server's file storage depends on the chart's default config. */
+function needsDefaultConfig(state: ClusterState): boolean {
+  const hasOwnConfig = valueOr(state.release, undefined)?.hasStandaloneConfig === true;
+  const mayReturn = state.method.fromFileStorage && cutoverIsUnderWay(state);
+  return !hasOwnConfig && (mayReturn || server0(state)?.seal.storageType === "file");
+}
+
 function pinVersion(config: MigrationConfig, state: ClusterState | undefined): string[] {
   const running = state && server0(state)?.seal.version;
   const version = running === undefined ? "the running version" : `version ${plainVersion(running)}`;
   return [
     `Set ${VALUES.imageTag} to your registry's tag for ${version} until stage land is done.`,
+    ...(state === undefined || needsDefaultConfig(state) ? [TAG_IS_NOT_ENOUGH] : []),
     applyValues(config),
   ];
 }

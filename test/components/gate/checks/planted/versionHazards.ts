@@ -6,6 +6,8 @@ import {
 } from "../../../../support/fixtures/gateFixture";
 import { server, template } from "./hazardParts";
 import type { PlantedHazard } from "./plantedHazard";
+import { valueIn } from "../../../../../components/chart/values";
+import { at } from "../../../../../components/cluster/fields";
 
 const runVersion = (fixture: GateFixture, version: string) => {
   fixture.servers["openbao-0"]!.seal["version"] = version;
@@ -145,5 +147,18 @@ export const versionHazards: readonly PlantedHazard[] = [
     title: "a chart version range without a pinned image tag (I12)",
     plant: (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
     found: /chart openbao 0\.x, and no tag/,
+  },
+  {
+    check: "version-pinned",
+    title: "a chart version range with a pinned image tag, but with the chart's default server config (I12)",
+    plant: (fixture) => {
+      const config = valueIn(at(fixture.kube.peek(RELEASE), "spec", "values"), "server.standalone.config");
+      fixture.kube.put("/api/v1/namespaces/openbao/configmaps/openbao-config", {
+        data: { "extraconfig-from-values.hcl": config },
+      });
+      const server = { image: { tag: "2.4.0" }, standalone: { config: null } };
+      fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } }, values: { server } } });
+    },
+    found: /chart openbao 0\.x, and the chart's default server config/,
   },
 ];

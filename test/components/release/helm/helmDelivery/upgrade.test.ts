@@ -20,7 +20,7 @@ import { PERMISSIONS, QUOTA_PERMISSIONS } from "../../../../../components/gate/p
 import { reaches } from "../../../../../components/config/configSchema";
 import { recordingPermissions } from "../../../../support/gate/usedPermissions";
 import { FakeHelm } from "../../../../support/fakes/fakeHelm";
-import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
+import { releaseSecret, revisionPath, serverManifest } from "../../../../support/fixtures/helmRelease";
 import { HelmFixture, NAME, SECRET_VALUE, STANDALONE } from "../../../../support/fixtures/helmFixture";
 import { rejection } from "../../../../support/refuses";
 import { printed, prints } from "../../../../support/printed";
@@ -247,7 +247,12 @@ describe("the program with delivery helm, where it upgrades the release with Hel
   it("restores the old server config in a rollback, even after an upgrade with the commit of stage land has removed it", async () => {
     const fixture = (await new HelmFixture("rollback-values").carried()).applying(helm, "file");
     const standalone = { enabled: true, config: 'storage "file" { path = "/own" }' };
-    fixture.has({ revision: 4, values: { server: { standalone } }, status: "superseded" });
+    fixture.has({
+      revision: 4,
+      values: { server: { standalone } },
+      status: "superseded",
+      manifest: serverManifest(standalone.config),
+    });
     fixture.has({ revision: 5, values: raftLayer('storage "raft" {}', "helm"), ours: true });
     await fixture.statefulSet(1).done("rollback-swap");
     await fixture.runAs(rollbackValues);

@@ -135,25 +135,19 @@ describe("the gate of a rollback (hazard F67)", () => {
     assert.equal(blocks(forward), true);
   });
 
-  it("accepts an OpenBao version that an exact chart version or an image tag pins (I12)", async () => {
+  it("says which values the rollback sets in place of the defaults of a chart that may have changed (I12)", async () => {
     const found = async (fixture: GateFixture) => {
       const row = (await judge(fixture)).rows.find(({ check }) => check.id === "rollback-version")!;
       return `${row.outcome} ${row.judgement.found}`;
     };
     const range = { spec: { chart: { spec: { version: "0.x" } } } };
-    assert.equal(await found(moved()), "PASS chart openbao 0.29.2, image tag 2.4.0");
-    assert.equal(
+    assert.equal(await found(moved()), "PASS chart openbao 0.29.2 starts the server on file storage");
+    assert.match(await found(moved().patch(RELEASE, range)), /^PASS .* the rollback sets server.image.tag$/);
+    assert.match(await found(moved().patch(RELEASE, tagged("2.7.0"))), /^PASS .* sets server.image.tag$/);
+    assert.match(
       await found(moved().patch(RELEASE, range).patch(RELEASE, tagged("2.6.1"))),
-      "PASS server.image.tag 2.6.1",
+      /^PASS .* starts/,
     );
-    // A newer chart is already installed, but the HelmRelease asks for the earlier version.
-    const newer = moved().patch(RELEASE, {
-      status: { history: [{ status: "deployed", chartVersion: "0.40.0" }] },
-    });
-    newer.patch(STATEFUL_SET, {
-      spec: { template: { spec: { containers: [{ name: "openbao", image: "openbao:2.7.0" }] } } },
-    });
-    assert.equal(await found(newer), "PASS chart openbao 0.29.2");
     assert.match(await found(standaloneFixture().patch(RELEASE, range)), /^NONE/);
   });
 
@@ -206,15 +200,21 @@ describe("the gate of a rollback (hazard F67)", () => {
     ],
     [
       "rollback-version",
-      "a chart version range that may install an OpenBao without file storage (I12)",
-      /chart openbao 0\.x may bring a newer OpenBao, and server\.image\.tag is not set/,
-      (fixture) => fixture.patch(RELEASE, { spec: { chart: { spec: { version: "0.x" } } } }),
+      "a chart with another default config, and no record of the config that the server ran with (I12)",
+      /chart openbao 0\.30\.9 may not start .* history no longer shows server\.standalone\.config/,
+      (fixture) =>
+        fixture.patch(RELEASE, {
+          spec: {
+            chart: { spec: { version: "0.30.9" } },
+            values: { server: { standalone: { config: null } } },
+          },
+        }),
     ],
     [
       "rollback-version",
-      "an image tag of OpenBao 2.7, which has no file storage (I12)",
-      /server\.image\.tag 2\.7\.0/,
-      (fixture) => fixture.patch(RELEASE, tagged("2.7.0")),
+      "an image tag that may be OpenBao 2.7, which has no file storage (I12)",
+      /server\.image\.tag latest names no version/,
+      (fixture) => fixture.patch(RELEASE, tagged("latest")),
     ],
     [
       "rollback-file-data",

@@ -1,0 +1,19 @@
+import type { RemedyPart } from "../../config/remedy";
+import type { StepContext } from "../../run/step";
+import { readRelease } from "../releaseReader";
+import { planFileStorage } from "./fileStoragePlan";
+import { hasPins, showPins } from "./pins";
+
+/**
+ * Tells a user whose Helm values cannot be read what those need for file storage. Returns nothing if the chart's defaults
+ * are known to be enough.
+ * @param forAnyChart true if it is not known which chart will be applied
+ */
+export async function askForPins({ kube, input }: StepContext, forAnyChart = false): Promise<RemedyPart[]> {
+  const { pins } = await planFileStorage(kube, input, await readRelease(kube, input), forAnyChart);
+  if (!hasPins(pins)) return [];
+  return [
+    "For file storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",
+    ...showPins({ ...input, helmRelease: undefined }, pins),
+  ];
+}

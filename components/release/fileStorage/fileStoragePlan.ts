@@ -1,0 +1,105 @@
+// The Helm values from before the migration may leave the server's config and image to the chart. A newer chart then
+// brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
+// which of the two have to be set explicitly so that the release starts the server on its file storage.
+import { defaultsToFileStorage, type ChartId } from "../../chart/defaults";
+import { configMapName } from "../../chart/objects";
+import { valueIn, VALUES } from "../../chart/values";
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { configMapsPath, podsPath, statefulSetsPath } from "../../cluster/paths";
+import { standaloneConfig } from "../../openbao/config/targetValues";
+import { clean } from "../../text/text";
+import { plainVersion } from "../../text/version";
+import { deliveryInfo } from "../deliveryInfo";
+import { renderedConfig, renderedStorage, storageTypeIn } from "../liveRelease";
+import { effectiveValues, type Release, type ReleaseName } from "../release";
+import { copiedServers, recordedServers, type FormerServer } from "./formerServers";
+import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags";
+import { pinsOf, type Pins } from "./pins";
+import { configValue } from "../../openbao/config/configValue";
+
+export interface FileStoragePlan {
+  /** Names the chart that the next apply uses, for a message. */
+  readonly chart: string;
+  /** The values that have to be set. An entry is undefined if the value that the server ran with is not known. */
+  readonly pins: Pins;
+}
+
+/**
+ * Reads what the release needs for file storage. Its values may still select Raft.
+ * @param forAnyChart true to rely on none of the chart's defaults
+ */
+export async function planFileStorage(
+  kube: KubeReader,
+  name: ReleaseName,
+  release: Release,
+  forAnyChart = false,
+): Promise<FileStoragePlan> {
+  const delivery = deliveryInfo(name);
+  const [next, former, live, pod0] = await Promise.all([
+    delivery.nextChart(kube, name, release),
+    delivery.readsValues ? recordedServers(kube, name, release) : copiedServers(kube, name),
+    readLiveServer(kube, name),
+    kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
+  ]);
+  // What the chart has really rendered counts more than what is known about it.
+  const hasFailed = ![undefined, "raft"].includes(live.storage) && live.fault !== undefined;
+  const hasGoodDefault = (value: keyof Pins): boolean => {
+    if (forAnyChart || hasFailed || next === undefined || value in pinsOf(release)) return false;
+    return next === "unchanged" || defaultsToFileStorage(next) || hasRunWithDefault(next, former, value);
+  };
+
+  const values = effectiveValues(release);
+  const [config, tag] = [standaloneConfig(values), tagInValues(values)];
+  // Stage land removes the user's own config in Git, and somebody may have applied that commit.
+  const isRemoved = live.storage === "raft" && standaloneConfig(former[0]?.values) !== undefined;
+  // A config for Raft is never replaced, because it may be that of a server whose data is on Raft.
+  const needsConfig =
+    config === undefined
+      ? isRemoved || !hasGoodDefault(VALUES.standaloneConfig)
+      : !["file", "raft", undefined].includes(storageTypeIn(config));
+  const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : isAfterFileStorage(tag);
+  const knownTags = [live.tag, serverTag(pod0), former[0]?.tag];
+  return {
+    chart: typeof next === "object" ? clean(`chart ${next.name} ${next.version}`) : "the chart",
+    pins: {
+      ...(needsConfig && { [VALUES.standaloneConfig]: former[0]?.config ?? live.fileConfig }),
+      ...(needsTag && { [VALUES.imageTag]: knownTags.find((one) => one && !isAfterFileStorage(one)) }),
+    },
+  };
+}
+
+/** Returns true if this chart has already served the file storage with its own default for this value. */
+function hasRunWithDefault(next: ChartId, former: readonly FormerServer[], value: keyof Pins): boolean {
+  const isSame = ({ name, version }: ChartId): boolean =>
+    name === next.name && plainVersion(version) === plainVersion(next.version);
+  return former.some(({ chart, values }) => chart && isSame(chart) && !valueIn(values, value));
+}
+
+/** What the live ConfigMap and StatefulSet give to the server's next pod. */
+export interface LiveServer {
+  readonly storage: string | undefined;
+  readonly tag: string | undefined;
+  /** The Helm value for the server's config, if that selects file storage. */
+  readonly fileConfig: string | undefined;
+  /** Says why that pod would not open the file storage, as a clause. */
+  readonly fault: string | undefined;
+}
+
+export async function readLiveServer(kube: KubeReader, name: ReleaseName): Promise<LiveServer> {
+  const [configMap, statefulSet] = await Promise.all([
+    kube.find<KubeObject>(configMapsPath(name.namespace, configMapName(name.release))),
+    kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
+  ]);
+  const [storage, tag] = [configMap && renderedStorage(configMap), serverTag(statefulSet)];
+  const fileConfig = configMap && storage === "file" ? configValue(renderedConfig(configMap)) : undefined;
+  return { storage, tag, fileConfig, fault: faultOf(storage, tag) };
+}
+
+function faultOf(storage: string | undefined, tag: string | undefined): string | undefined {
+  if (storage === undefined) return "the server's ConfigMap has no storage that this program can read";
+  if (storage !== "file") return `the server's ConfigMap selects storage "${clean(storage)}"`;
+  return isAfterFileStorage(tag)
+    ? `the StatefulSet has OpenBao ${clean(tag ?? "")}, which has no file storage`
+    : undefined;
+}

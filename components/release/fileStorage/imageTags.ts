@@ -1,0 +1,23 @@
+import { valueIn, VALUES } from "../../chart/values";
+import { at, listAt, textAt } from "../../cluster/fields";
+import { serverContainer } from "../../cluster/serverContainer";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { versionNumbers } from "../../text/version";
+
+/** Returns the tag of the server's image in a pod or a StatefulSet, as the Helm value has it: with any digest. */
+export function serverTag(object: unknown): string | undefined {
+  const pod = at(object, "spec", "template") ?? object;
+  const image = textAt(serverContainer(listAt(pod, "spec", "containers")), "image") ?? "";
+  return /^[^@]*:([^:/@]+(?:@.+)?)$/.exec(image)?.[1];
+}
+
+/** Returns the image tag that the Helm values set, or undefined if the chart's default applies. */
+export function tagInValues(values: unknown): string | undefined {
+  const tag = valueIn(values, VALUES.imageTag);
+  return typeof tag === "number" ? String(tag) : textAt(tag) || undefined;
+}
+
+/** Returns true if the tag names an OpenBao without file storage. A company may number its builds in another way, such as 2026.4. */
+export function isAfterFileStorage(tag = ""): boolean {
+  return versionNumbers(tag)[0] === 2 && lacksFileStorage(tag);
+}

@@ -1,0 +1,56 @@
+// Adds and removes the HelmRelease's values that stand in for the defaults of a chart that has changed during the pause.
+import { helmValues, pathOf, VALUES } from "../../chart/values";
+import { textAt } from "../../cluster/fields";
+import type { StepContext } from "../../run/step";
+import { plainVersion } from "../../text/version";
+import { readLiveServer } from "../fileStorage/fileStoragePlan";
+import { tagInValues } from "../fileStorage/imageTags";
+import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins";
+import { effectiveValues, ownValues, wantsRaft, type Release } from "../release";
+import { readRelease, releasePath } from "../releaseReader";
+import { restorePatch } from "../values/originalValues";
+import { runningChart } from "./fluxChart";
+import { fluxRelease, requireHelmRelease, type HelmRelease } from "./helmRelease";
+import { nextFluxChart } from "./nextChart";
+import { ownChart } from "./ownChart";
+
+/**
+ * Pins the image tag if an upgrade with the values for Raft may bring another chart. That chart's OpenBao would upgrade
+ * the data, and leave no way back to file storage.
+ */
+export async function keepImageTag(ctx: StepContext): Promise<void> {
+  const { kube, input } = ctx;
+  if (!input.method.fromFileStorage) return;
+  const release = await readRelease(kube, input);
+  if (!wantsRaft(release) || tagInValues(effectiveValues(release)) !== undefined) return;
+  const running = textAt(runningChart(requireHelmRelease(release)), "chartVersion") ?? release.chart.version;
+  const next = await nextFluxChart(kube, input, release);
+  if (next !== undefined && plainVersion(next.version) === plainVersion(running)) return;
+  const { tag } = await readLiveServer(kube, input);
+  if (tag === undefined) return;
+  ctx.log(`Flux may install another chart, so ${VALUES.imageTag} is set to ${tag} until Flux is resumed`);
+  await addPins(ctx, release, { [VALUES.imageTag]: tag });
+}
+
+export async function addPins({ kube, input }: StepContext, release: Release, pins: Pins): Promise<void> {
+  await kube.mergePatch(releasePath(input), {
+    metadata: { annotations: pinsRecord(release, pins) },
+    spec: { values: ownValues(input, helmValues(pins)) },
+  });
+}
+
+/** Removes the pinned values from the suspended HelmRelease, so that it has only what the user's manifest sets. */
+export async function removePins(
+  { kube, input }: StepContext,
+  helmRelease: HelmRelease,
+): Promise<HelmRelease> {
+  const release = fluxRelease(helmRelease);
+  const pins = pinsOf(release);
+  if (!hasPins(pins)) return helmRelease;
+  const values = restorePatch(release.values, {}, Object.keys(pins).map(pathOf));
+  const patched = await kube.mergePatch<HelmRelease>(releasePath(input), {
+    metadata: { annotations: { [PINS_ANNOTATION]: null } },
+    ...(values !== undefined && { spec: { values: ownValues(input, values) } }),
+  });
+  return ownChart(input, patched);
+}

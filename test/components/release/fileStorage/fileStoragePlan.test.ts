@@ -1,0 +1,121 @@
+import assert from "node:assert/strict";
+import { parse } from "yaml";
+import { at } from "../../../../components/cluster/fields";
+import { readLiveServer } from "../../../../components/release/fileStorage/fileStoragePlan";
+import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
+import { helmDelivery } from "../../../../components/release/helm/helmDelivery";
+import { raftLayer } from "../../../../components/release/values/raftLayer";
+import { convergeRelease } from "../../../../components/steps/convergeRelease";
+import { withdrawRaftValues } from "../../../../components/steps/cutover/withdrawRaftValues";
+import { rollbackAskValues } from "../../../../components/steps/rollback/rollbackAskValues";
+import { rollbackStop } from "../../../../components/steps/rollback/rollbackStop";
+import { rollbackValues } from "../../../../components/steps/rollback/rollbackValues";
+import { FakeHelm } from "../../../support/fakes/fakeHelm";
+import { fakeServer } from "../../../support/fakes/fakeOpenBao";
+import { ArgocdFixture } from "../../../support/fixtures/argocdFixture";
+import { appliesWhenAsked, ExternalFixture } from "../../../support/fixtures/externalFixture";
+import { HelmFixture } from "../../../support/fixtures/helmFixture";
+import { releaseSecret, revisionPath, serverManifest } from "../../../support/fixtures/helmRelease";
+import { FILE_CONFIG, MovedChartFixture, PEBBLE_CONFIG } from "../../../support/fixtures/movedChartFixture";
+import { RELEASE, type StepFixture } from "../../../support/fixtures/stepContext";
+import { renderedText } from "../../../../components/server/renderedConfig";
+
+const PINNED = { server: { standalone: { config: FILE_CONFIG }, image: { tag: "2.6.6" } } };
+
+const faultOf = async ({ kube, context }: StepFixture) => (await readLiveServer(kube, context.input)).fault;
+
+describe("a return to file storage with values that leave the config and the image to the chart (I12)", () => {
+  it("restores exactly the old values if the range still selects a chart with file storage", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").fetched("0.29.7").swappedBack();
+    await fixture.run(rollbackValues);
+    assert.deepEqual([fixture.values, await faultOf(fixture)], [{}, undefined]);
+  });
+
+  it("sets the config and the image that the server ran with, in its only upgrade, if the range selects chart 0.30", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").fetched("0.30.9").swappedBack();
+    await fixture.run(rollbackValues);
+    assert.deepEqual([fixture.values, await faultOf(fixture), fixture.upgrades], [PINNED, undefined, 1]);
+    assert.equal((await fixture.run(rollbackValues)).result, "already-done");
+  });
+
+  it("corrects a chart that has other defaults than its version suggests", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").swappedBack();
+    fixture.hasNewDefaults = true;
+    await fixture.run(rollbackValues);
+    assert.deepEqual([fixture.values, await faultOf(fixture), fixture.upgrades], [PINNED, undefined, 2]);
+  });
+
+  it("relies on the defaults of a chart of the user's own if that same version has served the file storage", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").fetched("3.0.0").swappedBack();
+    const manifest = serverManifest(FILE_CONFIG);
+    fixture.kube.put(revisionPath(1), releaseSecret({ revision: 1, chartVersion: "3.0.0", manifest }));
+    fixture.hasNewDefaults = false;
+    await fixture.run(rollbackValues);
+    assert.deepEqual(fixture.values, {});
+  });
+
+  it("replaces a config for PebbleDB and the tag 2.7.4 that somebody has added to the values", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").swappedBack();
+    const server = { standalone: { config: PEBBLE_CONFIG }, image: { tag: "2.7.4" } };
+    fixture.kube.patch(RELEASE, { spec: { values: { server } } });
+    await fixture.run(rollbackValues);
+    assert.deepEqual(fixture.values, PINNED);
+  });
+
+  it("finishes a rollback that has left the server crashing on the config for PebbleDB", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").fetched("0.30.9").swappedBack();
+    await fixture.done("rollback-values");
+    fixture.kube.patch(RELEASE, { spec: { values: { server: null } } });
+    fixture.statefulSet(1).template("2.6.6", false).serverConfig(PEBBLE_CONFIG).pod0("rev-1");
+    assert.equal((await rollbackStop.observe(fixture.context)).state, "todo");
+    assert.equal((await fixture.run(rollbackValues)).result, "done");
+    assert.deepEqual([fixture.values, await faultOf(fixture)], [PINNED, undefined]);
+  });
+
+  it("also protects the old server when the values for Raft are taken back", async () => {
+    const fixture = new MovedChartFixture("stop").fetched("0.30.9").runs("2.6.6", false);
+    fixture.servers["openbao-0"] = fakeServer("file", "test-token");
+    await withdrawRaftValues(fixture.context);
+    assert.deepEqual([fixture.values, await faultOf(fixture)], [PINNED, undefined]);
+  });
+
+  it("passes the old config to Helm after an upgrade to chart 0.30, and tells the user to keep it", async () => {
+    const helm = new FakeHelm();
+    try {
+      const image = { tag: "2.6.6" };
+      const old = { revision: 4, values: { server: { image } }, manifest: serverManifest(FILE_CONFIG) };
+      const fixture = (
+        await new HelmFixture("rollback-values", [{ ...old, manifest: "" }]).carried()
+      ).applying(helm, "file");
+      const values = { server: { ...(raftLayer('storage "raft" {}', "helm")["server"] as object), image } };
+      fixture.has({ ...old, status: "superseded" }).has({ revision: 5, values, chartVersion: "0.30.9" });
+      await convergeRelease(fixture.context, { storage: "file" });
+      assert.deepEqual(parse(helm.calls[0]!.stdin), PINNED);
+      fixture.has({ revision: 6, values: PINNED, chartVersion: "0.30.9", ours: true });
+      await helmDelivery.resume(fixture.context, await fixture.readRelease(), {});
+      assert.match(fixture.said.at(-1)!, /your values file[^]*config: \|\n +ui = true\n +storage "file"/);
+    } finally {
+      helm.remove();
+    }
+  });
+
+  it("gives Argo CD the old config if OpenBao's chart is a dependency, which the pinned commit does not fix", async () => {
+    const fixture = new ArgocdFixture("rollback-values");
+    const config = `${await renderedText(fixture.context)}\n`;
+    await keepFileConfig((await fixture.paused()).context);
+    await (await (await fixture.withAllNodes()).swappedBack()).run(rollbackValues);
+    const values = parse(at(fixture.argo.syncs[0], "source", "helm", "values") as string);
+    assert.deepEqual(values.openbao, { server: { standalone: { config } } });
+  });
+
+  it("keeps asking the user's own tool until it has rendered file storage, and shows the old config", async () => {
+    const fixture = await new ExternalFixture("rollback-ask-values").serverConfig(FILE_CONFIG).paused();
+    await keepFileConfig(fixture.context);
+    await fixture.applied().onRaft().done("ask-raft-values");
+    appliesWhenAsked(fixture, () => void fixture.serverConfig(PEBBLE_CONFIG));
+    await assert.rejects(fixture.run(rollbackAskValues), /selects storage "pebbledb"/);
+    assert.match(fixture.said.at(-1)!, /Nothing was stopped yet[^]*storage "file" \{ path/);
+    fixture.rendered("file");
+    assert.equal((await fixture.run(rollbackAskValues)).result, "done");
+  });
+});
