@@ -64,14 +64,17 @@ export async function writeBackupFile<F extends { readonly sha256: string }>(
   const observed: Facts<BackupStep> = { sha256: facts.sha256 };
   await ctx.journal.append({ step: ctx.input.step, beat: "act", observed });
   const earlier = await earlierBackup(ctx, file);
-  if (earlier !== undefined && earlier !== facts.sha256) {
-    const aside = `${file}.before-${earlier.slice(0, 8)}`;
-    await rename(file, aside);
-    ctx.log(`the earlier backup of this name is now "${aside}"`);
-  }
+  if (earlier !== undefined && earlier !== facts.sha256) await keepEarlierBackup(ctx, file, earlier);
   await mutating(`write ${file}`, () => rename(draft, file));
   await syncFolderOf(file);
   return { ...facts, file: name };
+}
+
+/** Renames an earlier backup of this program, so that a new one can have its name. */
+export async function keepEarlierBackup(ctx: StepContext, file: string, sha256: string): Promise<void> {
+  const aside = `${file}.before-${sha256.slice(0, 8)}`;
+  await rename(file, aside);
+  ctx.log(`the earlier backup of this name is now "${aside}"`);
 }
 
 async function assertWritableFolder(folder: string): Promise<void> {

@@ -22,6 +22,7 @@ import {
 } from "../../server/snapshotFile";
 import { isStarted, readServerState } from "../../server/serverState";
 import { kubectl } from "../../config/commands";
+import { keepEarlierBackup } from "../localBackupFile";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -93,6 +94,7 @@ export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
     };
     if (isUserFile || !existsSync(file)) return { state: "todo", observed };
     const sha256 = await digestOf(file);
+    if (await isFromEarlierAttempt(ctx, sha256)) return { state: "todo", observed };
     if (await isFromEarlierRun(ctx, file, sha256))
       return { state: "todo", observed: { ...observed, sha256 } };
     return {
@@ -105,7 +107,10 @@ export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
   async act(ctx): Promise<Facts<"snapshot">> {
     const file = snapshotPath(ctx);
     const isUserFile = ctx.input.method.fromSnapshotFile;
-    // If the file exists, an earlier run wrote it and was killed before it updated the journal. The file is
+    const present = isUserFile || !existsSync(file) ? undefined : await digestOf(file);
+    if (present !== undefined && (await isFromEarlierAttempt(ctx, present)))
+      await keepEarlierBackup(ctx, file, present);
+    // If the file still exists, an earlier run wrote it and was killed before it updated the journal. The file is
     // verified like a new one.
     const seconds = isUserFile || existsSync(file) ? undefined : await downloadSnapshot(ctx, file);
     // The key can only be tested on the snapshot if it is in the key Secret.
@@ -129,6 +134,13 @@ export const snapshot: Step<"snapshot", typeof READS, Facts<"snapshot">> = {
 async function matchesJournal(done: JournalEntry<"snapshot"> | undefined, file: string): Promise<boolean> {
   if (done?.observed.file !== file || !existsSync(file)) return false;
   return (await digestOf(file)) === done.observed.sha256;
+}
+
+/** Returns true if this snapshot is the backup of a migration that was rolled back. It lacks the writes since then. */
+async function isFromEarlierAttempt(ctx: StepContext, sha256: string): Promise<boolean> {
+  const history = ((await ctx.journal.run())?.entries ?? []).filter(isEntryOf("snapshot", "done"));
+  // Only a snapshot that this step has taken itself has the facts of its node.
+  return history.some(({ observed }) => observed.sha256 === sha256 && observed.peers !== undefined);
 }
 
 /**

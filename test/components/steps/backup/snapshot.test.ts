@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
-import { rmSync, utimesSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { randomBytes } from "node:crypto";
 import { JOURNAL_NAME } from "../../../../components/cluster/journal";
 import { runPhases } from "../../../../components/steps/runStep";
 import type { AnyContext } from "../../../../components/run/step";
 import { snapshot } from "../../../../components/steps/backup/snapshot";
+import { digestOf } from "../../../../components/openbao/snapshot/snapshotTransfer";
 import { provenKey } from "../../../../components/server/unseal/provenKey";
 import { packed, SNAPSHOT_KEY, snapshotParts } from "../../../support/fixtures/snapshotFile";
 import { StepFixture } from "../../../support/fixtures/stepContext";
@@ -103,6 +104,15 @@ describe("an existing file at the path where step snapshot would save the source
     written(60);
     peers();
     assert.equal((await run()).result, "done");
+  });
+
+  it("is kept under another name, and is not used, if it is from a migration that was rolled back", async () => {
+    const sha256 = await digestOf(file);
+    await fixture.wrote("snapshot", "done", { file, sha256, peers: 1 });
+    await fixture.wrote("rollback-resume", "done", {});
+    // The fake server has no snapshot to send.
+    await assert.rejects(run());
+    assert.deepEqual(readdirSync(folder), [`a.snap.before-${sha256.slice(0, 8)}`]);
   });
 
   it("is refused if an earlier run only read it for a restore from a file", async () => {
