@@ -6,10 +6,10 @@ export interface ChartId {
   readonly version: string;
 }
 
-/**
- * Returns true if the chart's default image and its default standalone config are known to use file storage. From version
- * 0.30 on, the official chart has OpenBao 2.7 on PebbleDB instead.
- */
+/** The first version of the official chart whose defaults are OpenBao 2.7 and PebbleDB. */
+export const PEBBLEDB_CHART = "0.30";
+
+/** Returns true if the chart's default image and its default standalone config are known to use file storage. */
 export function defaultsToFileStorage({ name, version }: ChartId): boolean {
-  return name === "openbao" && versionNumbers(version).length === 3 && !isAtLeast(version, "0.30");
+  return name === "openbao" && versionNumbers(version).length === 3 && !isAtLeast(version, PEBBLEDB_CHART);
 }

@@ -31,6 +31,9 @@ export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
     const origin = originOf(facts, initialised[0].storageType);
     return { type: "file", path: "files" in origin ? origin.files.path : undefined };
   }
+  // Until its old values are applied, a rollback keeps the server stopped.
+  const hasOldValues = valueOr(facts.renderedStorage, "raft") !== "raft";
+  if (hasOldValues && journal.some(isEntryOf("rollback-swap", "done"))) return { type: "file" };
   if (journal.some(isEntryOf("rollback-swap"))) return undefined;
   if (journal.some(isEntryOf(facts.method.movedBy ?? "carry", "done"))) return { type: "raft" };
   if (seenStores(facts) !== undefined) return missedStore(facts);

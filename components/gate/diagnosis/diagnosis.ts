@@ -80,7 +80,9 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
   const unlabelled = missingActiveLabel(facts, leader);
   const next = nextStartOf(facts);
   const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts) : undefined;
-  if (next.opensStore === false && (left !== undefined || !changesStorage(facts)))
+  // The steps only ever switch between file storage and Raft.
+  const isOwnChange = changesStorage(facts) && valueOr(facts.renderedStorage, undefined) !== "pebbledb";
+  if (next.opensStore === false && (left !== undefined || !isOwnChange))
     return {
       state: "breaks-on-restart",
       cause: `${unlabelled === undefined ? "" : `${unlabelled.cause}, and `}${leader} will not open the store after its next restart, because ${next.why}`,

@@ -1,8 +1,8 @@
 // Builds the instructions for reverting a change of the chart or its values that prevents the server from
 // opening its store. The instructions depend on the tool that applies the chart.
 import { clean } from "../../text/text";
-import { versionNumbers } from "../../text/version";
-import { helm, own } from "../../config/commands";
+import { isAtLeast, versionNumbers } from "../../text/version";
+import { helm, own, rollback } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { RemedyPart } from "../../config/remedy";
 import { hasFileStorage } from "../../openbao/lacksFileStorage";
@@ -19,6 +19,9 @@ import { VALUES } from "../../chart/values";
 import { UNLESS_SHARED } from "../../release/deliveryAdvice";
 import { phaseIn } from "../derived/progress";
 import { keepFileStorage } from "./keepFileStorage";
+import { PEBBLEDB_CHART } from "../../chart/defaults";
+import { isEntryOf } from "../../cluster/journal";
+import { currentRollbackMode } from "../../run/rollbackState";
 
 const NO_REVISION =
   "Helm's history has no revision that is known to open the store, so a Helm rollback does not help.";
@@ -49,13 +52,29 @@ export function revertChange(
     ...(mayBeConverted && valueOr(facts!.renderedStorage, undefined) !== "raft" ? [UNLESS_CONVERTED] : []),
     ...(facts === undefined
       ? [UNLESS_SHARED, ...revertLast(config)]
-      : (undoWhilePaused(facts) ?? undo(facts, config, selectsRaft))),
+      : (undoWhilePaused(facts) ?? undoOwnApply(facts, config) ?? undo(facts, config, selectsRaft))),
     ...(isUpdate
       ? ["Keep automatic updates, such as Renovate's, away from OpenBao until it is migrated."]
       : []),
     "Then check again. The status says whether the pod has to be replaced and unsealed:",
     own("status"),
   ];
+}
+
+/** Returns how to continue if this program's own return to the old values has brought the defaults of a newer chart. */
+function undoOwnApply(facts: StatusFacts, config: MigrationConfig): RemedyPart[] | undefined {
+  const journal = valueOr(facts.journal, []);
+  const { name, isRollingBack } = phaseIn(facts);
+  const next = nextStartOf(facts);
+  const isOffRaft = valueOr(facts.renderedStorage, "raft") !== "raft";
+  if (next.opensStore !== false || next.store !== "file" || !isOffRaft) return undefined;
+  const restores = "gives the server the config and the image that it ran with";
+  if (isRollingBack && journal.some(isEntryOf("rollback-swap", "done")))
+    return [`Run the rollback again, which ${restores}:`, rollback(currentRollbackMode(journal))];
+  const isWithdrawn = name === "switching" && !journal.some(isEntryOf("stop", "done", "found"));
+  return isWithdrawn && !deliveryOf(config).userAppliesValues
+    ? [`This command ${restores}:`, own("repair")]
+    : undefined;
 }
 
 function undo(facts: StatusFacts, config: MigrationConfig, selectsRaft: boolean): RemedyPart[] {
@@ -100,11 +119,13 @@ function revertTo(facts: StatusFacts, config: MigrationConfig, broken: BrokenSta
   if (isOnlyPathWrong)
     return moveFilesBack(facts, `${config.release}-0`, broken) ?? selectStore(facts, config, broken);
   const target = lastWorking(facts, store);
-  const rollback = helmRollback(config, target);
-  if (rollback !== undefined) return rollback;
+  const byHelm = helmRollback(config, target);
+  if (byHelm !== undefined) return byHelm;
   if (isTooOld || (path !== undefined && store !== "file")) return selectStore(facts, config, broken);
+  // A version range brings the chart's new default config without any change that could be reverted.
+  const hasNewDefault = store === "file" && valueOr(facts.renderedStorage, undefined) === "pebbledb";
   if (deliveryOf(config).upgradedRelease === undefined)
-    return isUpdate ? [pinVersions(facts, config, target)] : revertLast(config);
+    return isUpdate || hasNewDefault ? [pinVersions(facts, config, target)] : revertLast(config);
   if (!hasReadHistory(facts)) return revertLast(config);
   return [
     NO_REVISION,
@@ -143,7 +164,12 @@ function pinVersions(
 ): string {
   const isOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
   const storage = isOnFiles ? "" : ' If your values have a server config, it needs storage "file" again.';
-  return deliveryOf(config).advice.pin(config, versionsToPin(facts, config, target), storage);
+  // A revision of the StatefulSet does not show the config, so one with the old image may already have the new chart.
+  const hasOldChart = ({ chart }: ServerRevision): boolean =>
+    !isAtLeast(chartVersionIn(chart) ?? "", PEBBLEDB_CHART);
+  const revisions = valueOr(facts.revisions, []).filter(({ image }) => image === target?.image);
+  const last = isOnFiles ? target : revisions.findLast(hasOldChart);
+  return deliveryOf(config).advice.pin(config, versionsToPin(facts, config, last), storage);
 }
 
 function versionsToPin(
@@ -154,13 +180,18 @@ function versionsToPin(
   // Without the permission to list revisions, a pod from before the update still shows what it was started with.
   const oldPod = valueOr(facts.pods, []).find(({ image }) => hasFileStorage(tagOf(image)));
   const last = target ?? (oldPod && { image: oldPod.image, chart: oldPod.labels["helm.sh/chart"] });
-  // In the label helm.sh/chart, "_" replaces the "+" before build metadata, which Flux may have added. That
-  // metadata is cut off.
-  const chartVersion = /-(v?\d+\.[^_]*)/.exec(last?.chart ?? "")?.[1];
+  const chartVersion = chartVersionIn(last?.chart);
+  const needsOlderChart =
+    valueOr(facts.renderedStorage, undefined) === "pebbledb" && isAtLeast(chartVersion ?? "", PEBBLEDB_CHART);
   const tag = /:([^:/@]+(?:@.*)?)$/.exec(last?.image ?? "")?.[1];
   const dependency = config.helmRelease?.dependency;
   const key = `${dependency === undefined ? "" : `${dependency}.`}${VALUES.imageTag}`;
-  return chartVersion === undefined || tag === undefined
-    ? `OpenBao's chart and the value ${key} to the exact versions that ran last (OpenBao 2.6 at most)`
+  return chartVersion === undefined || tag === undefined || needsOlderChart
+    ? `OpenBao's chart and the value ${key} to the exact versions that ran last (chart 0.29 and OpenBao 2.6 at most)`
     : `OpenBao's chart to version ${clean(chartVersion)}, and the value ${key} to "${clean(tag)}"`;
+}
+
+/** In the label helm.sh/chart, "_" replaces the "+" before build metadata, which Flux may have added. That is cut off. */
+function chartVersionIn(label = ""): string | undefined {
+  return /-(v?\d+\.[^_]*)/.exec(label)?.[1];
 }

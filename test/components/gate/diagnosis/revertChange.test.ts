@@ -9,7 +9,7 @@ import {
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
 import { revisionPath } from "../../../support/fixtures/helmRelease";
-import { landed } from "../../../support/fixtures/movedStates";
+import { landed, withJournal } from "../../../support/fixtures/movedStates";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { crashing, outdated } from "../../../support/fixtures/sickServers";
 import {
@@ -152,5 +152,41 @@ describe("the diagnosis after an update to OpenBao 2.7", () => {
       fixture.kube.reads.filter((path) => path.includes("controllerrevisions")),
       [],
     );
+  });
+});
+
+describe("the diagnosis of a server with a pinned image, after chart 0.30 has brought its config for PebbleDB", () => {
+  const withNewChart = (fixture: GateFixture): GateFixture => {
+    const labels = { "helm.sh/chart": "openbao-0.30.9" };
+    updated(fixture, OLD, ["2.4.0", "pebbledb"]);
+    return fixture.patch(`${REVISIONS}/openbao-2`, {
+      data: { spec: { template: { metadata: { labels } } } },
+    });
+  };
+
+  it("names the earlier chart version to pin with Flux, because a range leaves nothing to revert", async () => {
+    const { text } = await shown(outdated(withNewChart(standaloneFixture())), { delivery: "flux" });
+    assert.match(text, /pin OpenBao's chart to version 0\.29\.2/);
+  });
+
+  it("advises the command repair if a cutover has taken its values back with that chart", async () => {
+    const fixture = withJournal(outdated(withNewChart(standaloneFixture())), [
+      ["pause", "done"],
+      ["stop", "act"],
+    ]);
+    assert.equal((await shown(fixture, { delivery: "flux" })).commands[0], "npm run repair -- prod");
+  });
+
+  it("names the cause and repeats the rollback if a rollback has left the server crashing", async () => {
+    const fixture = crashing(withNewChart(standaloneFixture()), "unknown storage type pebbledb");
+    const mode = { way: "keep-writes" };
+    withJournal(fixture, [
+      ["carry", "done"],
+      ["rollback-begin", "act", mode],
+      ["rollback-swap", "done"],
+    ]);
+    const { text, commands } = await shown(fixture, { delivery: "flux" });
+    assert.match(text, /selects storage "pebbledb", but the data is in storage "file"/);
+    assert.equal(commands[0], "npm run rollback -- prod");
   });
 });
