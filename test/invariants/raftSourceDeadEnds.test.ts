@@ -42,6 +42,15 @@ for (const setup of setups)
       );
     });
 
+    if (setup.delivery !== "external")
+      it("has no follower left when a rollback gives the Services their former routing", async () => {
+        const calls = await callsOf({ ...setup, run: "rollback of three nodes" });
+        const applies =
+          /^rollback-former-values: (helm upgrade|mergePatch .*\/(helmreleases|applications)\/)/;
+        const removal = calls.findLastIndex((call) => call.endsWith("/remove-peer"));
+        assert.ok(removal >= 0 && removal < calls.findIndex((call) => applies.test(call)));
+      });
+
     for (const run of RUNS)
       it(`keeps every write, and gets to the end of the run "${run}", if that fails at a random write`, async () => {
         const writes = (await callsOf({ ...setup, run })).flatMap((name, at) =>

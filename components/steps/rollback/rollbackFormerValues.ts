@@ -56,28 +56,35 @@ export const rollbackFormerValues: Step<"rollback-former-values", typeof READS> 
   },
 
   async act(ctx) {
-    const { namespace, release, replicas } = ctx.input;
-    const first = `${release}-0`;
+    const first = `${ctx.input.release}-0`;
     const before = await readServerState(ctx);
+    const nodeCount = Math.max(ctx.input.replicas, before.statefulSet.spec?.replicas ?? 1);
+    const { userAppliesValues } = deliveryOf(ctx.input);
     if (restartsWithConfig(before.statefulSet)) await proveSuccessors(ctx, [first]);
+    // With the former values, the Services may route to the followers even while those are stopping.
+    if (!userAppliesValues && (await currentLeader(ctx)) !== undefined) await dropFollowers(ctx, nodeCount);
     const entries = await ctx.journal.entries();
     // Releases up to 1.5.0 changed only the replica count and the Services of such a server.
     const isOfEarlierRelease =
       entries.some(isEntryOf("inventory-cutover")) && !entries.some(isEntryOf("raft-values", "act"));
     if (isOfEarlierRelease) await returnToOneReplica(ctx);
-    else if (deliveryOf(ctx.input).userAppliesValues) await askForFormerValues(ctx);
+    else if (userAppliesValues) await askForFormerValues(ctx);
     else await applyFormerValues(ctx);
-    // Helm may not reset a count that is unchanged in the values.
-    if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
     // A server that cannot start with the config for a cluster keeps that config until its pod is replaced.
     const { status0, pod0 } = await readServerState(ctx);
     const isStuck = status0 === undefined && (await outdatedPods(ctx)).includes(first);
     await settleNode(ctx, isStuck ? pod0?.metadata?.uid : undefined);
-    await removeFollowers(ctx, Math.max(replicas, before.statefulSet.spec?.replicas ?? 1));
+    await dropFollowers(ctx, nodeCount);
   },
 
   verify: verifyOneNode,
 };
+
+async function dropFollowers(ctx: StepContext, nodeCount: number): Promise<void> {
+  const { namespace, release } = ctx.input;
+  if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
+  await removeFollowers(ctx, nodeCount);
+}
 
 async function applyFormerValues(ctx: StepContext<"discardEdits">): Promise<void> {
   await pauseIfLeftResumed(ctx);
