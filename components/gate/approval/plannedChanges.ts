@@ -30,6 +30,7 @@ const INITIALIZE_REMOVED = [
   "  - every initialize block",
   "    They have done their work. Each new node would start a cluster of its own.",
 ];
+const NODE_ID_REASON = "    A config that all servers share cannot name one. The node keeps its id.";
 const CACHE_REASON = "    disable_cache keeps transit from losing keys, at several times the CPU.";
 
 /**
@@ -78,12 +79,14 @@ export async function readChanges(
   if (isDeepStrictEqual(before, after)) return lines;
   const initializes = configBlocks(before, "initialize").length > 0;
   const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
+  // An initialize block can have any secret, under any name.
+  const diff = configDiff(initializes ? withoutInitialize(before) : before, after);
   return [
     ...lines,
     `Changes to the server config (${VALUES.raftConfig}):`,
-    // An initialize block can have any secret, under any name.
-    ...configDiff(initializes ? withoutInitialize(before) : before, after),
+    ...diff,
     ...(initializes ? INITIALIZE_REMOVED : []),
+    ...(diff.some((line) => /^ {2}- +"?node_id\b/.test(line)) ? [NODE_ID_REASON] : []),
     ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
     ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
   ];

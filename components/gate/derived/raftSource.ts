@@ -1,5 +1,6 @@
 // Answers the gate's questions about a server that was one Raft node before the migration.
 import { isForward } from "../../cluster/journal";
+import { isRollbackStep } from "../../cluster/stepIds";
 import { activeService, standbyService } from "../../chart/objects";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -17,11 +18,13 @@ export function getsClusterValues({ method, journal, statefulSet }: Progress): b
 
 /**
  * Returns true if no migration of this server is under way or complete. Users may delete the journal after stage land,
- * so a single node also counts as migrated if the stack's config has reached that stage.
+ * so a single node without one counts as migrated if the stack's config has reached that stage.
  */
 export function awaitsMigration({ journal, statefulSet }: Progress, { stage }: MigrationConfig): boolean {
   const isAlone = (valueOr(statefulSet, undefined)?.replicas ?? 1) <= 1;
-  return isAlone && !valueOr(journal, []).some(isForward) && !reaches(stage, "land");
+  const entries = valueOr(journal, []);
+  const wasRolledBack = entries.some(({ step }) => isRollbackStep(step));
+  return isAlone && !entries.some(isForward) && (wasRolledBack || !reaches(stage, "land"));
 }
 
 /**

@@ -1,8 +1,17 @@
 import assert from "node:assert/strict";
+import { readStatus } from "../../../../components/cli/statusCommand";
 import { briefingOf } from "../../../../components/gate/approval/briefing";
 import { readChanges } from "../../../../components/gate/approval/plannedChanges";
+import { statusLines } from "../../../../components/gate/status/statusText";
 import { NONE, rendered, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
-import { configOf, RELEASE, STATEFUL_SET, type GateFixture } from "../../../support/fixtures/gateFixture";
+import {
+  configOf,
+  JOURNAL,
+  journalOf,
+  RELEASE,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
 
 const CONFIG = configOf(NONE);
 const nodeConfig = (storage = "", rest = "") =>
@@ -59,6 +68,15 @@ for (const mode of ["standalone", "ha"])
         await briefing(bareNode(mode).patch(STATEFUL_SET, { spec })),
         /one restart in stage cutover.*update strategy/,
       );
+    });
+
+    it("is not contradicted by status, which asks for no edit before the migration or after its rollback", async () => {
+      const fixture = bareNode(mode);
+      const statusAt = async (stage: string) =>
+        statusLines(await readStatus(configOf({ ...NONE, stage }), fixture.access, "prod")).join("\n");
+      assert.doesNotMatch(await statusAt("network"), /disable_standby_reads/);
+      fixture.kube.put(JOURNAL, journalOf(["rollback-resume", "done"], ["rollback-flux", "done"]));
+      assert.doesNotMatch(await statusAt("land"), /disable_standby_reads/);
     });
 
     it("refuses a node whose id would change at its next restart", async () => {
