@@ -19,6 +19,7 @@ import type { ValuesOverride } from "../../release/landing";
 import { merged } from "../../release/values/mergeValues";
 import { raftLayer } from "../../release/values/raftLayer";
 import { serviceValuesIn } from "../../release/values/serviceValues";
+import { valueIn } from "../../chart/values";
 import { plain, valueAt, yamlFile } from "../../checkout/yamlFile";
 
 const run = promisify(execFile);
@@ -58,7 +59,7 @@ export interface CheckoutView {
    * would.
    */
   readonly unfit?: string;
-  /** The Helm values for the Services that the file `git.values` sets, if the cluster does not show that file. */
+  /** The Helm values for the Services that the file `git.values` turns on, if the cluster does not show that file. */
   readonly serviceValues?: readonly string[];
 }
 
@@ -120,9 +121,9 @@ async function committedServiceValues(plan: LandPlan, timeoutMs: number): Promis
   if (plan.override === undefined || plan.plainValues !== true) return [];
   const text = await readGitState(plan.checkout, ["show", `HEAD:./${plan.helmRelease}`], timeoutMs);
   const documents = yamlFile(text ?? "", plan.helmRelease).documents.map((document) => plain(document));
-  return plan.override.valuePaths.flatMap((path) =>
-    documents.flatMap((values) => serviceValuesIn(valueAt(values, path))),
-  );
+  const all = plan.override.valuePaths.flatMap((path) => documents.map((one) => valueAt(one, path)));
+  // The clone may still be on the branch of a migration that was rolled back, which has set them to false.
+  return all.flatMap((values) => serviceValuesIn(values).filter((name) => valueIn(values, name) !== false));
 }
 
 /**

@@ -56,18 +56,22 @@ describe("the Helm values that the migration sets for the Services", () => {
     }
   });
 
-  it("leave out a value in the Application's values file", async () => {
-    const made = await LandingCheckout.make();
-    const { checkout } = made.plan;
-    writeFileSync(
-      join(checkout, "values.yaml"),
-      "openbao:\n  server:\n    service:\n      publishNotReadyAddresses: true\n",
-    );
-    made.git("add", "values.yaml");
-    made.commitAll();
-    const git = { checkout, values: "values.yaml" };
-    assert.deepEqual(await planned(withServices(argocdSource()), { delivery: "argocd", git }), [UI]);
-  });
+  for (const isOn of [true, false])
+    it(`${isOn ? "leave out" : "include"} a value that is ${isOn} in the clone's values file`, async () => {
+      const made = await LandingCheckout.make();
+      const { checkout } = made.plan;
+      writeFileSync(
+        join(checkout, "values.yaml"),
+        `openbao:\n  server:\n    service:\n      publishNotReadyAddresses: ${isOn}\n`,
+      );
+      made.git("add", "values.yaml");
+      made.commitAll();
+      const git = { checkout, values: "values.yaml" };
+      assert.deepEqual(
+        await planned(withServices(argocdSource()), { delivery: "argocd", git }),
+        isOn ? [UI] : [MAIN, UI],
+      );
+    });
 
   it("leave out the value of a Service that an unsealer uses", async () => {
     const fixture = withServices();
