@@ -73,3 +73,18 @@ for (const setup of setups)
         );
       });
   });
+
+describe("the rollback of a server that was one Raft node", function () {
+  this.timeout(300_000);
+  const setup = { ...setups[0]!, delivery: "argocd" } as const;
+
+  for (const [state, run, call] of [
+    ["the cutover has not finished its pause", "cutover", /^pause: create .*secrets$/],
+    ["only the followers' data is left to move", "rollback of three nodes", /^rollback-set-aside-1: /],
+  ] as const)
+    it(`ends if ${state}`, async () => {
+      const at = (await callsOf({ ...setup, run })).findIndex((name) => call.test(name));
+      const fault = { kind: "loses the reply", call: at } as const;
+      await assertNoDeadEnd({ ...setup, run, fault, restart: "the container", goesBack: true });
+    });
+});

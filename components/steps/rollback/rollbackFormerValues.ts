@@ -2,7 +2,7 @@
 // Before: openbao-0 is the only voter. It is the leader, unless it is down and no other node has ever had a vote.
 // After: the former Helm values are applied, and the release is paused again. openbao-0 is active, and is the only Raft
 // member and the only pod. A server that was working has kept running, and reads its former config at its next start.
-import { isEntryOf } from "../../cluster/journal";
+import { isEntryOf, isForward } from "../../cluster/journal";
 import { isRenderedFrom } from "../../openbao/config/configValue";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { applyRelease, pauseIfLeftResumed } from "../../release/applyRelease";
@@ -59,17 +59,11 @@ export const rollbackFormerValues: Step<"rollback-former-values", typeof READS> 
     const first = `${ctx.input.release}-0`;
     const before = await readServerState(ctx);
     const nodeCount = Math.max(ctx.input.replicas, before.statefulSet.spec?.replicas ?? 1);
-    const { userAppliesValues } = deliveryOf(ctx.input);
     if (restartsWithConfig(before.statefulSet)) await proveSuccessors(ctx, [first]);
     // With the former values, the Services may route to the followers even while those are stopping.
-    if (!userAppliesValues && (await currentLeader(ctx)) !== undefined) await dropFollowers(ctx, nodeCount);
-    const entries = await ctx.journal.entries();
-    // Releases up to 1.5.0 changed only the replica count and the Services of such a server.
-    const isOfEarlierRelease =
-      entries.some(isEntryOf("inventory-cutover")) && !entries.some(isEntryOf("raft-values", "act"));
-    if (isOfEarlierRelease) await returnToOneReplica(ctx);
-    else if (userAppliesValues) await askForFormerValues(ctx);
-    else await applyFormerValues(ctx);
+    const mayScale = !deliveryOf(ctx.input).userAppliesValues;
+    if (mayScale && (await currentLeader(ctx)) !== undefined) await dropFollowers(ctx, nodeCount);
+    await undoValues(ctx);
     // A server that cannot start with the config for a cluster keeps that config until its pod is replaced.
     const { status0, pod0 } = await readServerState(ctx);
     const isStuck = status0 === undefined && (await outdatedPods(ctx)).includes(first);
@@ -84,6 +78,15 @@ async function dropFollowers(ctx: StepContext, nodeCount: number): Promise<void>
   const { namespace, release } = ctx.input;
   if ((await replicasNow(ctx)) !== 1) await scale(ctx.kube, namespace, release, 1);
   await removeFollowers(ctx, nodeCount);
+}
+
+async function undoValues(ctx: StepContext<"discardEdits" | "valuesFile">): Promise<void> {
+  const entries = await ctx.journal.entries();
+  // Without any entry of the migration, the journal may have been lost, and proves nothing.
+  if (entries.some(isEntryOf(["prepare-node", "raft-values"], "act")) || !entries.some(isForward))
+    return deliveryOf(ctx.input).userAppliesValues ? askForFormerValues(ctx) : applyFormerValues(ctx);
+  // Releases up to 1.5.0 changed only the replica count and the Services of such a server.
+  if (entries.some(isEntryOf("inventory-cutover"))) await returnToOneReplica(ctx);
 }
 
 async function applyFormerValues(ctx: StepContext<"discardEdits">): Promise<void> {

@@ -393,7 +393,8 @@ function isJournalLostAfterLanding(
 function servesOnRaft(state: ClusterState): boolean {
   const wanted = valueOr(state.statefulSet, undefined)?.replicas ?? 0;
   const active = activePod(state.servers) !== undefined;
-  return wanted > 0 && active && isDataMigrated(state);
+  const wasOnRaft = state.method.keepsStore && server0(state)?.seal.storageType === "raft";
+  return wanted > 0 && active && (wasOnRaft || isDataMigrated(state));
 }
 
 function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
