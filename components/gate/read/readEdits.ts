@@ -1,3 +1,4 @@
+import { migrationMethod } from "../../config/migrationMethod";
 import { findLostEdits, type EditReview } from "../../release/edits/lostEdits";
 import { findOverriddenValues } from "../../release/edits/overriddenValues";
 import type { Release } from "../../release/release";
@@ -27,7 +28,9 @@ export async function readEdits(
   return read("the live objects of the chart", async (kube) => {
     const [review, overridden] = await Promise.all([
       findLostEdits(kube, { name: config, release, version: seal.version }),
-      config.rollback === false ? findOverriddenValues(kube, config, release) : undefined,
+      config.rollback === false
+        ? findOverriddenValues(kube, { ...config, method: migrationMethod(config) }, release)
+        : undefined,
     ]);
     return { ...review, overridden };
   });

@@ -4,6 +4,7 @@ import { at, listAt, nameOf, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { serverContainer } from "../../cluster/serverContainer";
+import type { MigrationMethod } from "../../config/migrationMethod";
 import { record } from "../../openbao/openBaoStatus";
 import type { Obstacle } from "../../run/step";
 import { amount } from "../../text/text";
@@ -13,7 +14,7 @@ import { appliedByHelm } from "../record/appliedByHelm";
 import type { HelmRecord } from "../record/helmRecord";
 import { objectsOf } from "../record/manifestObjects";
 import { dependencyWith } from "../record/manifestParts";
-import { wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
+import { effectiveValues, wantedReplicas, wantsRaft, type Release, type ReleaseName } from "../release";
 import { CONFIG_KEY, configMapName, NODE_ID } from "../../chart/objects";
 import { valueIn, VALUES } from "../../chart/values";
 
@@ -31,7 +32,7 @@ interface NeededField {
  */
 export async function findOverriddenValues(
   kube: KubeReader,
-  name: ReleaseName & { readonly replicas: number },
+  name: ReleaseName & { readonly replicas: number; readonly method: MigrationMethod },
   release: Release,
   isJustApplied = false,
 ): Promise<Obstacle | undefined> {
@@ -39,7 +40,9 @@ export async function findOverriddenValues(
   if (recorded === undefined) return undefined;
   const delivery = deliveryOf(name);
   const objects = objectsOf(recorded.manifest);
-  const ahead = neededFields(objects, name.release, name.replicas).flatMap(
+  // A node that exists already only needs the variable if it has taken its id from there.
+  const needsNodeId = !name.method.keepsStore || valueIn(effectiveValues(release), VALUES.setNodeId) === true;
+  const ahead = neededFields(objects, name.release, name.replicas, needsNodeId).flatMap(
     ({ object, path, describeWrong }) => {
       const fixed = object && delivery.fixedField?.(release, object, path);
       const wrong = fixed && describeWrong(fixed.value);
@@ -87,7 +90,7 @@ function neededFields(
   objects: readonly KubeObject[],
   release: string,
   replicas: number | undefined,
-  needsNodeId = true,
+  needsNodeId: boolean,
 ): NeededField[] {
   const find = (kind: string, name: string): KubeObject | undefined =>
     objects.find((one) => one.kind === kind && nameOf(one) === name);

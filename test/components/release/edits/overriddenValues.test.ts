@@ -98,6 +98,13 @@ describe("the search for a HelmRelease post-renderer that would override the Raf
   ] as const)
     it(`does not report ${title}`, async () => assert.equal(await found(patched(target, patch)), ""));
 
+  it("allows a patch that replaces the variables of a Raft node whose id is not one of them", async () => {
+    const fixture = patched(SET, [{ op: "replace", path: ENV, value: [] }]);
+    const { kube } = fixture;
+    const { input } = fixture.on("none", { snapshot: { file: "a.snap", from: "source", maxAgeHours: 24 } });
+    assert.equal(await findOverriddenValues(kube, input, await readRelease(kube, input)), undefined);
+  });
+
   it("allows a patch that sets the replicas to 1 if only one node is wanted", async () =>
     assert.equal(await found(patched(SET, ONE_REPLICA), 1), ""));
 });
