@@ -6,7 +6,7 @@ import { DISABLE_CACHE_LINE, type CacheSetting } from "../config/cacheSetting";
 
 export const DIFFERENCES_PAGE = "raft-differences.md";
 
-export const DIFFERENCES_TITLE = "What the move to Raft means for your mounts";
+export const DIFFERENCES_TITLE = "What Raft means for your mounts";
 
 /** The effect and the cure of each difference, the most harmful one first. The journal stores the ids. */
 const TEXTS = {
