@@ -2,7 +2,7 @@
 // and the audit devices. After a failure, a server on Raft stays unsealed, gives up the leadership, and tries again
 // whenever it is elected. A server on file storage seals itself again.
 import { posix } from "node:path";
-import { docsPath, kubectl } from "../config/commands";
+import { docsPath, kubectl, own } from "../config/commands";
 import type { RemedyPart } from "../config/remedy";
 import { redactLine } from "../jobs/start/podWarnings";
 import { logEntries } from "./logEntries";
@@ -21,6 +21,8 @@ const CORE_ERROR = /\[ERROR\] +core[.:]|"@level":"error".*"@module":"core[".]/;
 const INTERRUPTED = /context canceled|leadership lost|leadership transfer in progress|node is not the leader/;
 /** The path is quoted once or twice, depending on the version and the log format. */
 const AUDIT_FILE = /unable to open \\*"(\/[^"\\]+)\\*" for writing/;
+/** The error of an older version on a store that OpenBao 2.7 has served (seen with 2.4.0 and 2.6.6). */
+const STORE_IS_NEWER = /failed to load response wrapping policy: .*check-and-set/;
 
 export interface FailedSetup {
   /** The errors of the last attempt, without secrets. The last one is the failure itself. */
@@ -57,6 +59,11 @@ export function failedSetupIn(log: string): FailedSetup | undefined {
   return { lines: failure.map((line) => redactLine(line, 500)), auditFolders: [...new Set(folders)] };
 }
 
+/** Returns true if the setup has failed because OpenBao was downgraded from 2.7 or later. */
+export function showsNewerStore({ lines }: FailedSetup): boolean {
+  return lines.some((line) => STORE_IS_NEWER.test(line));
+}
+
 export interface SetupAdvice {
   /** A clause without a full stop. It quotes nothing from the log, so the journal may have it. */
   readonly cause: string;
@@ -68,15 +75,23 @@ export interface SetupAdvice {
 export function adviseOnSetups(setups: FailedSetups): SetupAdvice | undefined {
   const [first] = setups;
   if (first === undefined) return undefined;
-  const [pod, { lines }] = first;
+  const [pod, setup] = first;
+  const evidence = setup.lines.map((line) => `Log of ${pod}: ${line}`);
+  const notActive = `${[...setups.keys()].join(", ")} cannot become active`;
+  if (showsNewerStore(setup))
+    return {
+      cause: `${notActive}, because OpenBao was downgraded after 2.7 or later had served the store`,
+      evidence,
+      remedy: ["The data is intact. The status shows how to return to the newer version:", own("status")],
+    };
   const commands = [...setups].flatMap(([name, { auditFolders }]) =>
     auditFolders.length === 0 ? [] : makeFolders(name, auditFolders),
   );
   const page = docsPath("troubleshooting.md#a-server-cannot-become-active");
   const why = commands.length > 0 ? "an audit device cannot open its file" : "the post-unseal setup fails";
   return {
-    cause: `${[...setups.keys()].join(", ")} cannot become active, because ${why}`,
-    evidence: lines.map((line) => `Log of ${pod}: ${line}`),
+    cause: `${notActive}, because ${why}`,
+    evidence,
     remedy:
       commands.length > 0
         ? [

@@ -4,6 +4,7 @@ import type { PodView } from "../../cluster/readWorkload";
 import { tagOf, versionIn } from "../../openbao/imageTag";
 import { lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
+import { showsNewerStore } from "../../server/failedSetup";
 import { compareVersions, isKnownToBeOlder, versionNumbers } from "../../text/version";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
@@ -11,8 +12,6 @@ import type { ServerRevision } from "../read/server/readRevisions";
 import { troubleOf } from "./evidence";
 
 const FIRST_WITHOUT_RETURN = "2.7";
-/** The error with which an older version fails to set up a store that OpenBao 2.7 has served (seen with 2.6.6). */
-const STORE_IS_NEWER = /failed to load response wrapping policy: .*check-and-set/;
 
 function answeringPods({ pods, servers }: StatusFacts): { pod: PodView; seal: SealStatus }[] {
   return valueOr(pods, []).flatMap((pod) => {
@@ -38,9 +37,9 @@ export function servingVersion(facts: StatusFacts, store: string): string | unde
 /** Returns the pods whose log shows that they are too old for their Raft store. */
 export function podsOnNewerRaft(facts: StatusFacts): PodView[] {
   return answeringPods(facts).flatMap(({ pod, seal }) => {
-    const errors = troubleOf(facts, pod.name)?.log?.failedSetup?.lines ?? [];
+    const setup = troubleOf(facts, pod.name)?.log?.failedSetup;
     const isOld = seal.storageType === "raft" && !lacksFileStorage(seal.version);
-    return isOld && errors.some((line) => STORE_IS_NEWER.test(line)) ? pod : [];
+    return isOld && setup !== undefined && showsNewerStore(setup) ? pod : [];
   });
 }
 

@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { commandsOf } from "../../../components/config/remedy";
 import { adviseOnSetups, failedSetupIn } from "../../../components/server/failedSetup";
+import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
 import * as logs from "../../support/fixtures/setupLogs";
 import { tempFolder } from "../../support/tempFolder";
 
@@ -60,5 +61,13 @@ describe("the command that creates an audit device's folder", () => {
     const [program, ...args] = command.args.slice(command.args.indexOf("--") + 1);
     execFileSync(program!, args, { cwd: base });
     assert.deepEqual([statSync(folder).isDirectory(), existsSync(join(base, "x"))], [true, false]);
+  });
+});
+
+describe("the advice on a failed setup after a downgrade from OpenBao 2.7", () => {
+  it("names the downgrade, and links no section on audit devices", () => {
+    const { cause, remedy } = adviceFor(OPENBAO_2_7.downgradedRaftLog);
+    assert.match(cause, /openbao-1 cannot become active, because OpenBao was downgraded/);
+    assert.doesNotMatch(JSON.stringify(remedy), /troubleshooting/);
   });
 });
