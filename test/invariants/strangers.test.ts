@@ -21,6 +21,7 @@ import { restoreConnections, serveCluster } from "../support/fakes/servedCluster
 import { configOf, NS, ROOT_TOKEN, UNSEAL_KEY } from "../support/fixtures/gateFixture";
 import { initOutput, keyFileWith } from "../support/fixtures/keyFiles";
 import { keepEnvironment } from "../support/keptEnvironment";
+import { runInFolder } from "../support/runInFolder";
 import { tempFolder } from "../support/tempFolder";
 import { withLiveAccess } from "../../components/gate/read/liveAccess";
 import { runOnCluster } from "../../components/cli/commandContext";
@@ -77,17 +78,7 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
       lastUid === undefined ? "exit 1" : `echo '${JSON.stringify({ deployment: { resources } })}'`;
     writeFileSync(join(folder, "pulumi"), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
     process.env["PATH"] = `${folder}:${process.env["PATH"]}`;
-    const { stdout, stderr } = process;
-    const before = [stdout.write, stderr.write, process.cwd()] as const;
-    let screen = "";
-    stdout.write = stderr.write = (text: unknown) => Boolean((screen += String(text)));
-    process.chdir(folder);
-    try {
-      return { code: await command(), screen: screen.replace(/\s+/g, " ") };
-    } finally {
-      [stdout.write, stderr.write] = before;
-      process.chdir(before[2]);
-    }
+    return runInFolder(folder, command);
   }
 
   for (const [name, command] of Object.entries(COMMANDS))
