@@ -41,9 +41,11 @@ export function nextStartOf(facts: StatusFacts): NextStart {
   if (place !== undefined) {
     // Users often hide a database password by leaving the chart's default in the ConfigMap and overriding it with a
     // config file from a Secret.
-    const mayBeOverridden = (storage === "file" || storage === "pebbledb") && next?.hasFurtherConfig === true;
+    const isDefault = storage === "file" || storage === "pebbledb";
+    const isElsewhere = place.type !== "file" && place.path === undefined;
+    const mayBeOverridden = isDefault && isElsewhere && next?.hasFurtherConfig === true;
     const why = whyConfigMisses(facts, place);
-    if (why !== undefined) return mayBeOverridden ? { opensStore: undefined } : broken(facts, place, why);
+    if (why !== undefined && !mayBeOverridden) return broken(facts, place, why);
     if (isNextTooOld(facts, place.type)) return broken(facts, place, whyTooOld(facts, place));
   }
   const isKnown =

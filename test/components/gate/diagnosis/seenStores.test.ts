@@ -1,5 +1,11 @@
+import type { V1StatefulSet } from "@kubernetes/client-node";
 import assert from "node:assert/strict";
-import { helmFixture, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
+import {
+  helmFixture,
+  standaloneFixture,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../support/fixtures/gateFixture";
 import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
 import { empty, outdated, rendered } from "../../../support/fixtures/sickServers";
 import {
@@ -28,6 +34,14 @@ const SET_ASIDE = `${IN_POD} mv /openbao/data/pebbledb /openbao/data/.unused-peb
 const GOES_BACK = /rollback|pin |return to the file storage/i;
 
 const emptyOnFiles = () => empty(updated(helmFixture(), OLD), "file");
+function withFurtherConfig(fixture: GateFixture): GateFixture {
+  const { spec } = fixture.kube.peek<V1StatefulSet>(STATEFUL_SET)!;
+  const server = {
+    ...spec!.template.spec!.containers[0],
+    args: ["bao server -config=/tmp/storageconfig.hcl -config=/seal.hcl"],
+  };
+  return fixture.patch(STATEFUL_SET, { spec: { template: { spec: { containers: [server] } } } });
+}
 const converted = () => onPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE));
 
 describe("a server that has started empty because OpenBao's guide to PebbleDB was given up", () => {
@@ -35,6 +49,11 @@ describe("a server that has started empty because OpenBao's guide to PebbleDB wa
     const { state, text, commands, problems } = await shown(withVolume(emptyOnFiles(), MOVED));
     assert.deepEqual([state, problems, commands], ["empty", 1, [MOVE_BACK, DELETE, STATUS]]);
     assert.match(text, /the data is in \/openbao\/data\/file.*DO NOT INITIALISE/);
+  });
+
+  it("gets them moved back although the server reads a further config file", async () => {
+    const fixture = withFurtherConfig(emptyOnFiles());
+    assert.deepEqual((await shown(withVolume(fixture, MOVED))).commands, [MOVE_BACK, DELETE, STATUS]);
   });
 
   it("also has a copy set aside that no server has opened", async () => {
