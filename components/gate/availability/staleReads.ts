@@ -140,7 +140,7 @@ function neededChange(
   };
 }
 
-export const LOST_IN_MERGE = `OpenBao 2.5 and 2.6 ignore ${DISABLE_STANDBY_READS} if they are started with more than one config file`;
+export const LOST_IN_MERGE = `OpenBao 2.5.0 to 2.6.2 ignore ${DISABLE_STANDBY_READS} if they are started with more than one config file`;
 
 export function useOneConfigFile(): RemedyPart[] {
   return [

@@ -1,6 +1,7 @@
 // From OpenBao 2.5 on, a standby answers reads itself, from a copy that lags behind the leader. A client can then miss
 // its own writes, which never happens on a single server. The setting disable_standby_reads makes a standby forward
 // every request to the leader. OpenBao 2.4 always forwards, and starts with the setting, too.
+import { isAtLeast } from "../../text/version";
 import type { ServerConfig } from "./configBlocks";
 import { topLevelFlag } from "./topLevelFlag";
 
@@ -24,9 +25,9 @@ export function hasStandbyReads(version: string | undefined): boolean {
 }
 
 /**
- * Returns true for OpenBao 2.5 and 2.6. They lose the setting when they merge several config files, whichever file
- * has it (openbao/openbao#3433).
+ * Returns true for OpenBao 2.5.0 to 2.6.2. They lose the setting when they merge several config files, whichever file
+ * has it (openbao/openbao#3433). The floating tag "2.6" counts, too, because a node may have an old image of that name.
  */
-export function losesSettingInMerge(version: string | undefined): boolean {
-  return /^v?2\.[56](?!\d)/.test(version ?? "");
+export function losesSettingInMerge(version: string = ""): boolean {
+  return isAtLeast(version, "2.5") && !isAtLeast(version, "2.6.3");
 }

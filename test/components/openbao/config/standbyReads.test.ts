@@ -90,6 +90,11 @@ describe("reads on standbys in the Raft config (F112)", () => {
   it("are assumed to be a feature of OpenBao from 2.5 on, and for an unknown version", () => {
     const versions = ["2.4.4", "2.5.1", "2.6.2", "2.7.0", "2.10.0", "2.50.0", "2", undefined];
     assert.deepEqual(versions.filter(hasStandbyReads), versions.slice(1));
-    assert.deepEqual(versions.filter(losesSettingInMerge), ["2.5.1", "2.6.2"]);
+  });
+
+  it("cannot be disabled with several config files in OpenBao 2.5.0 to 2.6.2, and in no other version", () => {
+    const affected = ["2.5.0", "v2.5.5", "2.6", "2.6.0-beta20260622", "2.6.2"];
+    const others = ["2.4.4", "2.6.3", "2.6.6", "2.6.10", "2.7.0-beta20260909", "2.50.0", "2", undefined];
+    assert.deepEqual([...affected, ...others].filter(losesSettingInMerge), affected);
   });
 });
