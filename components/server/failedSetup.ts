@@ -14,7 +14,7 @@ export const SETUP_LOG_LINES = "5000";
 const SHOWN_ERRORS = 3;
 
 /** A standby that answers reads runs a setup of its own, which says nothing about its ability to lead. */
-const STANDBY_SETUP = "enabling horizontal scalability";
+const STANDBY_SETUP = /enabling horizontal scalability|entering read-enabled standby mode/;
 const ACTIVE_SETUP = "acquired lock, enabling active operation";
 const CORE_ERROR = /\[ERROR\] +core[.:]|"@level":"error".*"@module":"core[".]/;
 /** A setup also ends when the server loses the leadership or stops, which is no fault of the setup. */
@@ -40,7 +40,7 @@ export function failedSetupIn(log: string): FailedSetup | undefined {
   let errors: string[] = [];
   let isStandby = false;
   for (const entry of logEntries(log)) {
-    if (entry.includes(STANDBY_SETUP)) isStandby = true;
+    if (STANDBY_SETUP.test(entry)) isStandby = true;
     else if (entry.includes(ACTIVE_SETUP)) isStandby = false;
     else if (/post-unseal setup starting|read-only post-unseal setup failed/.test(entry)) errors = [];
     else if (entry.includes("post-unseal setup complete") && !isStandby) failure = undefined;

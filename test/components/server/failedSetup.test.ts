@@ -33,8 +33,10 @@ describe("the search for a failed post-unseal setup in a log", () => {
   }))
     it(`finds nothing if ${condition}`, () => assert.equal(failedSetupIn(log), undefined));
 
-  it("still finds the failure if only the setup of a standby has completed since", () =>
-    assert.ok(failedSetupIn(logs.auditFailure() + logs.AS_STANDBY + logs.STARTING + logs.COMPLETE)));
+  it("still finds the failure if only the setup of a standby has completed since", () => {
+    for (const asStandby of [logs.AS_STANDBY, logs.AS_STANDBY_2_7])
+      assert.ok(failedSetupIn(logs.auditFailure() + asStandby + logs.STARTING + logs.COMPLETE), asStandby);
+  });
 
   it("reports a failure that has nothing to do with audit devices, and does not blame a missing plugin for it", () => {
     const advice = adviceFor(
