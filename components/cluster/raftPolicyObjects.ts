@@ -23,6 +23,8 @@ export function peerPorts(isAmbient = false): number[] {
 export interface PolicyForm {
   /** Selects only the servers, and no other pod with their name and instance. */
   readonly serversOnly?: boolean;
+  /** Leaves out the snapshot agent of every chart, and not only that of chart 0.29.4 and older. */
+  readonly bothAgentLabels?: boolean;
   /** Also opens the port of Istio's ambient mode. */
   readonly ambient?: boolean;
   /** Leaves out the field enableDefaultDeny, which Cilium 1.15 and older do not have. */
@@ -31,11 +33,12 @@ export interface PolicyForm {
 
 /** Returns the form in which an existing policy was created. */
 export function formOf(spec: unknown): PolicyForm {
-  const selector = at(spec, "podSelector") ?? at(spec, "endpointSelector");
+  const expressions = at(at(spec, "podSelector") ?? at(spec, "endpointSelector"), "matchExpressions");
   const rule = at(spec, "ingress", 0) ?? at(spec, "egress", 0);
   const ports = listAt(at(rule, "toPorts", 0) ?? rule, "ports");
   return {
-    serversOnly: isDeepStrictEqual(at(selector, "matchExpressions"), SERVERS_ONLY.matchExpressions),
+    serversOnly: isDeepStrictEqual(expressions, expressionsOf({ serversOnly: true })),
+    bothAgentLabels: isDeepStrictEqual(expressions, expressionsOf({ bothAgentLabels: true })),
     ambient: ports.some((one) => Number(at(one, "port")) === AMBIENT_PORT),
     oldCilium: at(spec, "endpointSelector") !== undefined && at(spec, "enableDefaultDeny") === undefined,
   };
@@ -101,12 +104,14 @@ export function ciliumPolicyObject(place: PolicyTarget, directions: readonly Dir
 }
 
 /**
- * Excludes the chart's snapshot agent, which has the same labels as the server. A policy that selected the
- * agent would cut it off from S3.
+ * Returns the expressions that exclude the chart's snapshot agent, which has the server's name and instance. A policy that
+ * selected the agent could cut it off from S3. Chart 0.29.5 has renamed the agent's label.
  */
-const NO_AGENT = { matchExpressions: [{ key: "component", operator: "NotIn", values: ["snapshot-agent"] }] };
-
-const SERVERS_ONLY = { matchExpressions: [{ key: "component", operator: "In", values: ["server"] }] };
+function expressionsOf({ serversOnly, bothAgentLabels }: PolicyForm) {
+  if (serversOnly) return [{ key: "component", operator: "In", values: ["server"] }];
+  const keys = ["component", ...(bothAgentLabels ? ["app.kubernetes.io/component"] : [])];
+  return keys.map((key) => ({ key, operator: "NotIn", values: ["snapshot-agent"] }));
+}
 
 type SpecOptions = Omit<PolicyTarget, "namespace" | "release">;
 
@@ -114,12 +119,12 @@ type SpecOptions = Omit<PolicyTarget, "namespace" | "release">;
 export function raftPolicySpec(
   release: string,
   directions: readonly Direction[],
-  { podLabels, serversOnly, ambient }: SpecOptions = {},
+  { podLabels, ambient, ...form }: SpecOptions = {},
 ) {
   const server = { matchLabels: serverLabels(release, podLabels) };
   const ports = peerPorts(ambient).map((port) => ({ protocol: "TCP", port }));
   return {
-    podSelector: { ...server, ...(serversOnly ? SERVERS_ONLY : NO_AGENT) },
+    podSelector: { ...server, matchExpressions: expressionsOf(form) },
     policyTypes: [...directions],
     ...(directions.includes("Ingress") && { ingress: [{ from: [{ podSelector: server }], ports }] }),
     ...(directions.includes("Egress") && { egress: [{ to: [{ podSelector: server }], ports }] }),
@@ -133,12 +138,12 @@ export function raftPolicySpec(
 export function ciliumPolicySpec(
   release: string,
   directions: readonly Direction[],
-  { podLabels, serversOnly, ambient, oldCilium }: SpecOptions = {},
+  { podLabels, ambient, oldCilium, ...form }: SpecOptions = {},
 ) {
   const server = { matchLabels: serverLabels(release, podLabels) };
   const toPorts = [{ ports: peerPorts(ambient).map((port) => ({ port: String(port), protocol: "TCP" })) }];
   return {
-    endpointSelector: { ...server, ...(serversOnly ? SERVERS_ONLY : NO_AGENT) },
+    endpointSelector: { ...server, matchExpressions: expressionsOf(form) },
     ...(!oldCilium && { enableDefaultDeny: { ingress: false, egress: false } }),
     ...(directions.includes("Ingress") && { ingress: [{ fromEndpoints: [server], toPorts }] }),
     ...(directions.includes("Egress") && { egress: [{ toEndpoints: [server], toPorts }] }),

@@ -53,8 +53,10 @@ export function policyForms(state: ClusterState): PolicyForms {
       isolatedBy(policies),
       isolatedBy(policies.filter(selectsWholeRelease)),
     );
+    const serversOnly = !coversRelease && server.labels["component"] === "server";
     return {
-      serversOnly: !coversRelease && server.labels["component"] === "server",
+      serversOnly,
+      bothAgentLabels: !serversOnly,
       ambient: isAmbient(server),
       oldCilium: isOldCilium ?? live.oldCilium === true,
     };

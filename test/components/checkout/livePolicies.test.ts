@@ -26,7 +26,12 @@ describe("the migration's network policies in the cluster (F69)", () => {
   });
 
   it("are read for the commit in the form in which this or an earlier release has created them", async () => {
-    for (const form of [{ oldCilium: true }, { serversOnly: true }, { ambient: true }])
+    for (const form of [
+      { oldCilium: true },
+      { serversOnly: true },
+      { ambient: true },
+      { bothAgentLabels: true },
+    ])
       for (const [path, build] of [
         [NETPOL, networkPolicyObject],
         [CNP, ciliumPolicyObject],

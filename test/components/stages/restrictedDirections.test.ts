@@ -71,18 +71,38 @@ describe("a user's policy that Cilium does not enforce (F104)", () => {
 });
 
 describe("the network policies named openbao-raft", () => {
+  const TODAY = { bothAgentLabels: true };
+
+  it("select the servers, and not the snapshot agent under its label before or since chart 0.29.5", async () => {
+    const { podSelector } = raftPolicySpec(
+      "openbao",
+      ["Egress"],
+      (await formsOf(standaloneFixture())).kubernetes,
+    );
+    const selects = (labels: object) =>
+      selectorMatchesLabels(podSelector, { ...podSelector.matchLabels, ...labels });
+    assert.deepEqual(
+      [
+        { component: "server" },
+        { component: "snapshot-agent" },
+        { "app.kubernetes.io/component": "snapshot-agent" },
+      ].map(selects),
+      [true, false, false],
+    );
+  });
+
   it("omit enableDefaultDeny only if the API server drops that field, as with the CRD of Cilium 1.15.19", async () => {
     const [current, old, forbidden] = [0, 1, 2].map(() => withCilium({ spec: ISOLATING }));
     old!.kube.answer("create", CILIUM, () => EARLIER);
     forbidden!.kube.fail("create", CILIUM, 403);
-    assert.deepEqual((await formsOf(current!)).cilium, {});
-    assert.deepEqual((await formsOf(old!)).cilium, { oldCilium: true });
-    assert.deepEqual((await formsOf(forbidden!)).cilium, {});
+    assert.deepEqual((await formsOf(current!)).cilium, TODAY);
+    assert.deepEqual((await formsOf(old!)).cilium, { ...TODAY, oldCilium: true });
+    assert.deepEqual((await formsOf(forbidden!)).cilium, TODAY);
   });
 
   it("are updated from the form of an earlier release only before the cutover", async () => {
     for (const [fixture, form] of [
-      [standaloneFixture(), {}],
+      [standaloneFixture(), TODAY],
       [raftFixtureAfter("replicas"), { oldCilium: true }],
     ] as const) {
       withCilium({ spec: ISOLATING }, fixture).kube.put(`${CILIUM}/openbao-raft`, EARLIER);
@@ -92,7 +112,7 @@ describe("the network policies named openbao-raft", () => {
 
   it("select only the server pods, and no other pod of the release, if the user's policies isolate only those", async () => {
     const fixture = standaloneFixture();
-    assert.deepEqual((await formsOf(fixture)).kubernetes, {});
+    assert.deepEqual((await formsOf(fixture)).kubernetes, TODAY);
     fixture.patch(`${POLICIES}/default-deny`, {
       spec: { podSelector: { matchLabels: { component: "server" } } },
     });
