@@ -8,8 +8,9 @@
 # The token also works with the policy "default", but OpenBao parses that policy for every request, which slows down the comparisons.
 
 # Reads all content in every namespace. Without "sudo" OpenBao shows neither leases, tokens and audit devices nor settings.
+# OpenBao 2.6 shows workflows in folders only with "scan", which is a recursive "list".
 path "*" {
-  capabilities = ["read", "list", "sudo"]
+  capabilities = ["read", "list", "scan", "sudo"]
 }
 
 # The gate asks what the token may do.

@@ -30,6 +30,6 @@ describe("the documented OpenBao policy (F27)", () => {
 
   it("does not allow writing secrets, policies or mounts", () => {
     for (const path of ["secret/data/app", "team/secret/data/app", "sys/policies/acl/x", "sys/mounts/x"])
-      assert.deepEqual(capabilitiesOn(path), ["read", "list", "sudo"]);
+      assert.deepEqual(capabilitiesOn(path), ["read", "list", "scan", "sudo"]);
   });
 });

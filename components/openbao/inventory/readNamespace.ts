@@ -1,11 +1,10 @@
-import { textsAt } from "../../cluster/fields";
-import { OpenBaoUnreachable } from "../openBaoClient";
 import { objectIn, type JsonObject } from "./inventoryReader";
 import type { InventoryWalk, Place } from "./inventoryWalk";
 import { queueOptionalRead, readOptionalSetting, type OptionalSetting } from "./optionalReads";
 import { AUTH_SHAPES, ENGINE_SHAPES, IDENTITY_SHAPE, readShape, readTransit } from "./readCollections";
 import { readKv1, readKv2 } from "./readKv";
 import { normaliseSettings, without } from "./settledFields";
+import { workflowNames } from "./workflowNames";
 
 const MOUNT_IDENTITY = ["uuid", "accessor", "type"];
 const MOUNT_SETTINGS = [
@@ -154,7 +153,9 @@ async function readChildren(walk: InventoryWalk): Promise<void> {
  * continues.
  */
 function readSettings(walk: InventoryWalk): void {
-  queueSystemRead(walk, "workflows/manage", (path) => readWorkflows(walk, `${path}/`));
+  queueSystemRead(walk, "workflows/manage", async (path) => {
+    for (const name of await workflowNames(walk, `sys/${path}/`)) await readSetting(walk, `${path}/${name}`);
+  });
   if (walk.namespace !== "") return;
   readOptionalSetting(walk, "setting", "sys/", KEY_ROTATION);
   queueSystemRead(walk, "config/cors", async (path) => {
@@ -189,21 +190,6 @@ async function readFolder(walk: InventoryWalk, folder: string): Promise<void> {
   for (const key of (await walk.list(`sys/${folder}`)).keys) {
     if (key.endsWith("/")) await readFolder(walk, folder + key);
     else await readSetting(walk, folder + key);
-  }
-}
-
-/**
- * OpenBao 2.6.2 closes the connection instead of answering the LIST if any workflow is in a folder. A scan then returns all
- * paths. It is only the second choice, because it needs the capability "scan".
- */
-async function readWorkflows(walk: InventoryWalk, folder: string): Promise<void> {
-  try {
-    await readFolder(walk, folder);
-  } catch (error) {
-    if (!(error instanceof OpenBaoUnreachable)) throw error;
-    const { status, data } = await walk.read(`sys/${folder}`, "?scan=true");
-    if (status !== 200) throw error;
-    for (const key of textsAt(data, "keys")) await readSetting(walk, folder + key);
   }
 }
 

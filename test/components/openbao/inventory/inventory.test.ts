@@ -162,8 +162,7 @@ describe("takeInventory", () => {
       "LIST sys/config/ui/headers/": { keys: ["X-Frame"] },
       "GET sys/config/ui/headers/X-Frame": { value: "DENY" },
       "GET sys/plugins/catalog": { detailed: [builtin, { name: "mine", type: "secret", builtin: false }] },
-      "LIST sys/workflows/manage/": { keys: ["team/"] },
-      "LIST sys/workflows/manage/team/": { keys: ["join"] },
+      "GET sys/workflows/manage/": { keys: ["team/join"] },
       "GET sys/workflows/manage/team/join": { workflow: "{}" },
     };
     assert.deepEqual(await settings(), [

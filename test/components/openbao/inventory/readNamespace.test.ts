@@ -3,11 +3,7 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
 import { InventoryReader, NotActive } from "../../../../components/openbao/inventory/inventoryReader";
-import {
-  openBaoAt,
-  OpenBaoUnreachable,
-  type OpenBaoReply,
-} from "../../../../components/openbao/openBaoClient";
+import { openBaoAt, type OpenBaoReply } from "../../../../components/openbao/openBaoClient";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { prints } from "../../../support/printed";
 
@@ -77,35 +73,4 @@ describe("the inventory of an OpenBao namespace whose name needs URL encoding", 
         server.close();
       }
     });
-});
-
-describe("the inventory, if listing workflows makes the server close the connection (as 2.6.2 does for a workflow in a folder),", () => {
-  function server(): ModelOpenBao {
-    const more = {
-      "GET sys/workflows/manage/": { keys: ["team/join"] },
-      "GET sys/workflows/manage/team/join": { workflow: "{}" },
-    };
-    const bao = new ModelOpenBao({ ...modelContent(), more });
-    const request = bao.request.bind(bao);
-    bao.request = (method, path, call) =>
-      path.startsWith("/v1/sys/workflows/") && method === "LIST"
-        ? Promise.reject(new OpenBaoUnreachable("socket hang up"))
-        : request(method, path, call);
-    return bao;
-  }
-  const options = { hmacKey: Buffer.alloc(32, 1) };
-
-  it("finds the workflows with a scan instead", async () => {
-    const bao = server();
-    const { entries } = await takeInventory(bao, "token", options);
-    assert.ok(entries.some(({ name }) => name === "sys/workflows/manage/team/join"));
-    assert.ok(bao.requests.includes("GET /v1/sys/workflows/manage/?scan=true"));
-  });
-
-  it("reports the workflows as not compared if the token may not scan", async () => {
-    const bao = server();
-    bao.planted.set("sys/workflows/manage/", 403);
-    const { notCompared } = await takeInventory(bao, "token", options);
-    assert.ok(notCompared.includes("sys/workflows/manage (the token may not read it)"));
-  });
 });
