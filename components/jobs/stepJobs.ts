@@ -159,7 +159,7 @@ export function drillJob(
   return {
     ...job,
     script: "drill.sh",
-    sourcedScripts: ["serve.sh"],
+    sourcedScripts: ["serve.sh", "testFiles.sh"],
     ordinal,
     serverImage,
     readOnly: true,

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The part of trial.sh that tests whether the pod has the files that a server needs beside its storage entries. It needs
+# The part of trial.sh and drill.sh that tests whether the pod has the files that a server needs beside its storage entries. It needs
 # serve.sh. No marker file is read or written.
 #   /job/plugins.hcl  The plugins that a new server would download to its own volume.
 #   /job/tests        One test on each line: its kind, a space, and an absolute path.

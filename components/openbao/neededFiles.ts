@@ -3,6 +3,8 @@
 import { posix } from "node:path";
 import { unescape } from "node:querystring";
 import { at, booleanAt, textAt, textsAt } from "../cluster/fields";
+import { topLevel, type ServerConfig } from "./config/configBlocks";
+import { auditDevices } from "./config/serverConfig";
 import type { Credential } from "./keys/concealed";
 import { encodePath, type OpenBao } from "./openBaoClient";
 import { record, unexpected } from "./openBaoStatus";
@@ -44,19 +46,47 @@ const FILE_SETTING =
 const CONCURRENT_READS = 16;
 
 /**
- * Returns the files of the audit devices, however they were enabled.
- * @returns undefined if the token may not read the devices
+ * Returns the audit devices by their paths, however they were enabled.
+ * @returns undefined if the token may not read them
  */
-export async function readAuditLogs(bao: OpenBao, token: Credential): Promise<AuditLog[] | undefined> {
+export async function readAuditDevices(
+  bao: OpenBao,
+  token: Credential,
+): Promise<Record<string, unknown> | undefined> {
   const reply = await bao.request("GET", "/v1/sys/audit", { token });
   if (reply.status === 403) return undefined;
   if (reply.status !== 200) throw unexpected(bao, "the list of audit devices", reply);
-  return Object.entries(record(at(reply.body, "data"))).flatMap(([device, about]) => {
+  return record(at(reply.body, "data"));
+}
+
+/** Returns the files of the audit devices, or undefined if the token may not read the devices. */
+export async function readAuditLogs(bao: OpenBao, token: Credential): Promise<AuditLog[] | undefined> {
+  const devices = await readAuditDevices(bao, token);
+  return devices && logsOfDevices(devices);
+}
+
+export function logsOfDevices(devices: Readonly<Record<string, unknown>>): AuditLog[] {
+  return Object.entries(devices).flatMap(([device, about]) => {
     const path = textAt(about, "options", "file_path") ?? textAt(about, "options", "path");
     if (textAt(about, "type") !== "file" || path === undefined || !isLogFile(path)) return [];
     const mustExist = /^0+$/.test(textAt(about, "options", "mode") ?? "");
     return { device, path, ...(mustExist && { mustExist }) };
   });
+}
+
+/** The next pod also enables the devices that were added to the config after the running server had started. */
+export function declaredLogs(config: ServerConfig): AuditLog[] {
+  return auditDevices(config).flatMap(({ type, path: device, file_path: path }) =>
+    type === "file" && path !== undefined && isLogFile(path) ? [{ device, path }] : [],
+  );
+}
+
+/** Returns the files of the declared audit devices, and that of the setting log_file, which may also name a folder. */
+export function logsInConfig(config: ServerConfig): string[] {
+  const own = topLevel(config, "log_file");
+  const ownFile =
+    typeof own === "string" && own !== "" && isLogFile(own) ? [own.replace(/\/$/, "/bao.log")] : [];
+  return [...declaredLogs(config).map(({ path }) => path), ...ownFile];
 }
 
 /** Returns false for the values of file_path that name a stream, which every server has. */

@@ -3,7 +3,6 @@
 // "@start N". At start 1 the server is empty and receives the snapshot. At start 2 it is unsealed with the
 // user's seal. Start 3 happens only if another image is tested.
 import { isEntryOf } from "../cluster/journal";
-import { clean } from "../text/text";
 import { drillJob } from "../jobs/stepJobs";
 import { drillConfigs } from "../openbao/config/loopbackConfig";
 import { unsealMethodOf } from "../openbao/keys/unsealMethod";
@@ -22,6 +21,7 @@ import {
   runTestServer,
   type TestServerRun,
   type RunningTestServer,
+  type TestPodContent,
 } from "./testServer";
 import { keyPlace, addRightKey } from "../openbao/keys/keySource";
 import { findPod } from "./serverPods";
@@ -29,17 +29,25 @@ import { findPod } from "./serverPods";
 /** How long to wait for a restore to take effect after the server has responded to it with an error. */
 const RESTORE_GRACE_SECONDS = 30;
 
+/** The tests of an image that the real servers do not run yet. Each judge throws `Refused` if the image fails. */
+export interface ImageTest {
+  /** The lines for jobs/testFiles.sh. */
+  readonly fileTests: readonly string[];
+  /** Is called before anybody has to unseal the test server. */
+  judgeFiles(pod: TestPodContent): void;
+  judgeServer(bao: OpenBao): Promise<void>;
+}
+
 export interface DrillOptions<T> {
   readonly snapshotFile: string;
   /** The leader's pod. The test server mounts its volume, for the plugins, if openbao-0 is not ready. */
   readonly leader: string;
   /** The storage paths of the mounts whose data may be included in the test copy. */
   readonly includedMounts: readonly string[];
-  /**
-   * An image to test in place of the server's image. If it is set, the test server is started and unsealed
-   * twice on the restored data, and is read after the second start.
-   */
+  /** The test server's image. @default that of the StatefulSet */
   readonly image?: string | undefined;
+  /** If it is set, the test server is started and unsealed twice on the restored data, and is read after the second start. */
+  readonly imageTest?: ImageTest | undefined;
   readonly read: (bao: OpenBao) => Promise<T>;
 }
 
@@ -49,7 +57,7 @@ export interface DrillOptions<T> {
  */
 export async function runDrill<T>(
   step: StepContext<"trial">,
-  { snapshotFile, leader, includedMounts, image, read }: DrillOptions<T>,
+  { snapshotFile, leader, includedMounts, image, imageTest, read }: DrillOptions<T>,
 ): Promise<T> {
   // Once step harden-shares has replaced the stored key, key holders have the key shares, even if the config
   // still names the earlier unseal method.
@@ -68,24 +76,28 @@ export async function runDrill<T>(
     trial,
     ordinal: isPodReady(pod0) ? 0 : Number(leader.split("-").at(-1)),
     serverImage: image,
+    ...(imageTest && { files: { tests: imageTest.fileTests.map((test) => `${test}\n`).join("") } }),
     secretFiles: {
       "start-1.hcl": emptyConfig,
       "start-2.hcl": restoredConfig,
-      ...(image !== undefined && { "start-3.hcl": restoredConfig }),
+      ...(imageTest && { "start-3.hcl": restoredConfig }),
     },
     env: { TRIAL_ADDRESS: `127.0.0.1:${testPod.port}` },
   });
   const copy: TestServerRun = { name: "drill", job, ...testPod, isDeletedEarly: true };
   const { found } = await runTestServer(ctx, copy, async (running) => {
+    await running.waitForLogLine("@start 1", ctx.input.podTimeoutSeconds);
+    imageTest?.judgeFiles(running);
     await restoreSnapshot(ctx, running, snapshotFile, includedMounts);
     await unsealRestoredServer(ctx, running, testPod.port);
-    if (image !== undefined) {
+    if (imageTest !== undefined) {
       ctx.log(
-        `the test server with image ${clean(image)} was unsealed on the restored snapshot. Restarting it to test a second start`,
+        `the test server with the new image was unsealed on the restored snapshot. Restarting it to test a second start`,
       );
       await sealTestServer(ctx, running, 2);
       await running.waitForLogLine("@start 3", ctx.input.podTimeoutSeconds);
       await unsealRestoredServer(ctx, running, testPod.port);
+      await imageTest.judgeServer(running.bao);
     }
     return read(running.bao);
   });

@@ -101,10 +101,7 @@ function preparation(set: V1StatefulSet, pod: string, { kind, path }: MissingFil
       "Build it into the server's image, or put it on a web server that the pods can reach, and write its address in place of URL below.",
     ];
   return ["container", "pod"].includes(placeOf(set, path).kind)
-    ? [
-        `The audit log ${path} is lost whenever the pod is replaced. If you need it, save it before the cutover:`,
-        save(name),
-      ]
+    ? [`The audit log ${path} is lost whenever the pod is replaced. If you need it, save it now:`, save(name)]
     : [];
 }
 

@@ -7,18 +7,16 @@ import { placeOf } from "../../jobs/pathPlace";
 import { helperContainers } from "../../jobs/trialContainers";
 import { topLevel, type ServerConfig } from "../../openbao/config/configBlocks";
 import { trialSettings } from "../../openbao/config/loopbackConfig";
-import { auditDevices } from "../../openbao/config/serverConfig";
 import { downloadsPlugins, missingPaths, ownVolumes } from "../../openbao/config/volumePaths";
 import { shownId } from "../../openbao/inventory/compareInventory";
 import { Digester } from "../../openbao/inventory/digester";
 import { inventoryKey } from "../../openbao/inventory/inventoryStore";
 import { SERVER_MOUNTS } from "../../openbao/inventory/probeMounts";
 import {
-  isLogFile,
+  declaredLogs,
   readAuditLogs,
   readDatabaseNeeds,
   readPlugin,
-  type AuditLog,
   type Plugin,
 } from "../../openbao/neededFiles";
 import { listMounts, type Mount } from "../../openbao/passiveEngines";
@@ -173,13 +171,6 @@ function untriedInits(set: V1StatefulSet, running: V1Pod | undefined): string[] 
   const tried = (running?.spec?.initContainers ?? []).map(formOf);
   const { inits } = helperContainers(set.spec?.template.spec);
   return inits.filter((one) => !tried.includes(formOf(one))).map(({ name }) => name);
-}
-
-/** The next pod also enables the devices that were added to the config after the running server had started. */
-function declaredLogs(config: ServerConfig): AuditLog[] {
-  return auditDevices(config).flatMap(({ type, path: device, file_path: path }) =>
-    type === "file" && path !== undefined && isLogFile(path) ? [{ device, path }] : [],
-  );
 }
 
 /**

@@ -1,14 +1,12 @@
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Inventory } from "../../../../components/openbao/inventory/entries";
 import { buildJob } from "../../../../components/jobs/nodeJob";
 import { deadMounts } from "../../../../components/openbao/deadMounts";
-import {
-  compareCopy,
-  refuseDeadMounts,
-  saveVerifiedSnapshot,
-} from "../../../../components/steps/verify/snapshotDrill";
+import { compareCopy } from "../../../../components/steps/verify/compareSnapshot";
+import { refuseDeadMounts } from "../../../../components/steps/verify/imageTest";
+import { saveVerifiedSnapshot } from "../../../../components/steps/verify/snapshotDrill";
 import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { oneNode, StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
@@ -89,6 +87,60 @@ describe("the snapshot drill's comparison with a server that is in use", () => {
   it("refuses an emptied mount", () => {
     const full = inventory({ a: "1", b: "1", c: "1", d: "1", e: "1" });
     return refuses(missingFromCopy(full, full), "F23", /5 items /);
+  });
+});
+
+describe("the snapshot drill's comparison of a test server that runs another image", () => {
+  const LIVE = { "kv/a": "1", "auth/c": "1" };
+  const live = inventory(LIVE);
+  function compared(copy: Inventory, control: Inventory, before = live, namesFile?: string) {
+    const fixture = new StepFixture("snapshot-drill");
+    const readings = {
+      before,
+      copy,
+      after: () => Promise.resolve(before),
+      control: () => Promise.resolve(control),
+      asleep: ["db/"],
+    };
+    const counts = compareCopy(fixture.with({ namesFile }), readings, { volatile: ["tmp/"], inUse: true });
+    return { counts, said: () => fixture.said.join("\n") };
+  }
+
+  it("refuses a single missing item that the present image finds in the same snapshot", () =>
+    refuses(compared(inventory({ "kv/a": "1" }), live).counts, "F23", /new image has 1 item missing/));
+
+  it("only warns of a missing item that the snapshot itself lacks", async () => {
+    const { counts, said } = compared(inventory({ "kv/a": "1" }), inventory({ "kv/a": "1" }));
+    assert.deepEqual(await counts, { equal: 1, notCompared: 1, lost: 0 });
+    assert.match(said(), /warning: the snapshot lacks 1 item/);
+  });
+
+  it("refuses a setting that the new image lists, but cannot read", () => {
+    const entries = live.entries.map((one) => (one.name === "auth/c" ? { ...one, digests: ["u"] } : one));
+    return refuses(compared({ ...live, entries }, live).counts, "F23", /unreadable after/);
+  });
+
+  it("gives the id and the reason of each item that was not compared, and writes its name only to the file of names", async () => {
+    const withIds = (content: Record<string, string>): Inventory => {
+      const { entries, ...rest } = inventory(content);
+      return { ...rest, entries: entries.map((one, at) => ({ ...one, id: `id${at}` })) };
+    };
+    const before = withIds({ ...LIVE, "sys/audit/file/": "1", "db/roles/shop": "1", "tmp/job": "1" });
+    const file = join(tempFolder("drill"), "names.txt");
+    const { counts, said } = compared(withIds({ ...LIVE, "auth/c": "2" }), before, before, file);
+    assert.equal((await counts).notCompared, 4);
+    for (const reason of [
+      /id1\).*settings differently/,
+      /id2\).*no audit devices/,
+      /id3\).*could change other systems/,
+      /id4\).*inventory\.volatile/,
+    ])
+      assert.match(said(), reason);
+    assert.doesNotMatch(said(), /roles\/shop/);
+    assert.match(
+      readFileSync(file, "utf8"),
+      /^not compared id3: kv1 "db\/roles\/shop" \(a test server gets no data/m,
+    );
   });
 });
 
