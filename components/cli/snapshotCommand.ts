@@ -3,9 +3,11 @@ import { KubeError } from "../cluster/kubeClient";
 import { clean } from "../text/text";
 import { localPath } from "../config/carryConfig";
 import { docsPath } from "../config/commands";
+import { CURRENT_RELEASE } from "../openbao/upgrade/releases";
 import type { Facts, StepContext } from "../run/step";
 import { removeUnusedInventories } from "../steps/inventorySteps";
 import { EXIT } from "../steps/runStep";
+import { readUpgradeRecord } from "../steps/upgradeRecord";
 import { saveVerifiedSnapshot } from "../steps/verify/snapshotDrill";
 import { runOnCluster, SNAPSHOT_STEP } from "./commandContext";
 import { UNSEAL_KEYS } from "./servers/unsealServers";
@@ -19,7 +21,8 @@ const USAGE = `npm run snapshot -- STACK FILE [--image IMAGE]
   test server restores the snapshot, is unsealed with your seal, and must have
   the same content.
   --image IMAGE  also tests an upgrade: the test server runs this image, is
-                 started twice, and must load every mount
+                 started twice, must load every mount, and must be able to write
+                 the logs
 Exit code: 0 verified, 10 refused, 11 timed out, 1 failed`;
 
 const IMAGE = /^\w[-\w./:]{0,254}(?::\w[-\w.]{0,127}|@sha256:[0-9a-f]{64})$/;
@@ -37,7 +40,7 @@ export const snapshotCommand: Command = {
       throw new Error(`Name the file to save the snapshot to.\n${USAGE}`);
     if (image !== undefined && !IMAGE.test(image))
       throw new Error(
-        `--image is "${clean(image)}"; expected an image with its tag or digest, such as openbao/openbao:2.7.3. Nothing was done.`,
+        `--image is "${clean(image)}"; expected an image with its tag or digest, such as quay.io/openbao/openbao:${CURRENT_RELEASE}. Nothing was done.`,
       );
     const config = stackConfig(process.cwd(), stack, [...UNSEAL_KEYS, "tokenFile"]);
     const failure =
@@ -72,7 +75,9 @@ export async function saveAndRecordSnapshot(
     { ...ctx, input: { ...ctx.input, step: SNAPSHOT_STEP, snapshotFile: file } },
     image,
   );
-  const observed: Facts<"snapshot-command"> = { ...request, ...saved };
+  // The user may have replaced a mount since stage land, which the advice on the upgrade would otherwise still name.
+  const { storeUse } = await readUpgradeRecord(ctx);
+  const observed: Facts<"snapshot-command"> = { ...request, ...saved, storeUse };
   await ctx.journal.append({ step: SNAPSHOT_STEP, beat: "done", observed });
   await removeUnusedInventories(ctx).catch((error: unknown) => {
     if (!(error instanceof KubeError)) throw error;

@@ -5,12 +5,13 @@ import { protectClients } from "../gate/availability/protectClients";
 import type { ClusterAccess } from "../gate/read/clusterState";
 import { contextOf, withLiveAccess } from "../gate/read/liveAccess";
 import { readStatusFacts, statusTimeoutMs } from "../gate/read/readStatusFacts";
-import { statusJson, statusOf, type Status } from "../gate/status/status";
+import { statusJson, statusOf, withUpgrade, type Status } from "../gate/status/status";
 import { statusLines } from "../gate/status/statusText";
 import { rehearsalAdvice } from "./rehearsalAdvice";
 import { stackConfig, stackName } from "./stackFile";
 import { paintFor, parseArguments, print, type Command } from "./terminal";
-import { phaseIn } from "../gate/derived/progress";
+import { readUpgradeTask } from "../gate/status/upgradeTask";
+import { hasLanded, phaseIn } from "../gate/derived/progress";
 import { UnprovenTarget } from "../access/provenTarget";
 import { docsPath, own } from "../config/commands";
 import { remedyOf } from "../config/remedy";
@@ -82,7 +83,7 @@ export async function readStackStatus(
 
 /** Replaces the advice that people would follow by hand. This program's own commands prove their target themselves. */
 function withoutProof(status: Status, refusal: UnprovenTarget): Status {
-  const { waitsFor, duties: _duties, diagnosis, ...rest } = status;
+  const { waitsFor, duties: _duties, upgrade: _upgrade, diagnosis, ...rest } = status;
   const needsPeople = diagnosis.remedy.length > 0 || waitsFor !== undefined || refusal.kind === "other";
   // A stack cannot have a record of its namespace before its first update.
   const isNew = refusal.kind === "unrecorded" && status.stages.every(({ state }) => state === "to do");
@@ -114,7 +115,9 @@ export async function readStatus(
   const { facts, config, findUnsealers } = await readStatusFacts(configured, live, hasEnded);
   const showsDuties = afterUpdate && phaseIn(facts).name === "landed";
   const known = { ...facts, ...(showsDuties && { unsealers: await findUnsealers() }) };
-  const status = statusOf(known, config, { stack, context: contextOf(config, live) });
+  const limited = { groupTimeoutMs: statusTimeoutMs(config), ...live };
+  const upgrade = hasLanded(facts) ? await readUpgradeTask(config, limited, facts) : undefined;
+  const status = withUpgrade(statusOf(known, config, { stack, context: contextOf(config, live) }), upgrade);
   const { availability, stages, diagnosis, run } = status;
   const unprotected = clientServices(facts, config.release)?.filter(isUnprotected) ?? [];
   // The Helm values must not change under a stage, or while the diagnosis asks for something more urgent.

@@ -13,7 +13,7 @@ export interface StepRegistry {
    * The commands `snapshot` and `restart` write this journal entry. It has no step file, so the list of steps
    * (run/plan.ts) cannot name it. `oldPods` has the uids of the pods that `restart` was about to upgrade.
    */
-  "snapshot-command": { file: never; facts: Drill & { oldPods: readonly string[] } };
+  "snapshot-command": { file: never; facts: Drill & { oldPods: readonly string[]; storeUse: StoreUse } };
 }
 
 /** The journal fields of each step, by the id that the journal has: `follower-N` becomes `follower-1` and so on. */
@@ -86,6 +86,20 @@ export type LocalBackupFile = { file: string; sha256: string; bytes: number };
  * The result of a test restore of a snapshot. `image` is the image that was tested in place of the server's
  * image.
  */
+/** Some mounts: how many they are, and the paths of the first few, with their namespaces. */
+export type MountSample = { readonly count: number; readonly mounts: readonly string[] };
+/** What a store uses that an upgrade to OpenBao 2.7 affects. */
+export type StoreUse = {
+  /** The mounts that run a built-in plugin that 2.7 no longer has. */
+  readonly removedMounts: MountSample;
+  readonly kubernetesAuth: MountSample;
+  /** Absent if the token may not read the audit devices. */
+  readonly audit?: {
+    /** The devices with the format jsonx, which 2.5 has removed. */
+    readonly jsonx: MountSample;
+    readonly filesOnImageVolumes: readonly string[];
+  };
+};
 export type Drill = LocalBackupFile & {
   image: string;
   index: number;

@@ -1,6 +1,7 @@
 import { docsPath, kubectl, setConfig, type Command } from "../config/commands";
 import type { Remedy, RemedyPart } from "../config/remedy";
 import type { ReleaseName } from "./release";
+import { upgradeWithTool, type ChartUpgrade } from "./upgradeAdvice";
 
 /** The section of the manual for a server that has got the Helm values for Raft without a migration. */
 export const EARLY_VALUES_PAGE = "troubleshooting.md#the-values-for-raft-were-applied-too-early";
@@ -39,6 +40,8 @@ export interface DeliveryAdvice {
    * @param more a further sentence with a leading space, or an empty text
    */
   pin(name: ReleaseName, pins: string, more: string): string;
+  /** How to apply a newer chart and image after the migration, once the test of that image has passed. */
+  upgrade(name: ReleaseName, upgrade: ChartUpgrade): RemedyPart[];
 }
 
 /** The advice that names no tool. Each delivery overrides the parts that it can say more precisely. */
@@ -62,4 +65,5 @@ export const GENERAL_ADVICE: DeliveryAdvice = {
   ],
   pin: (_name, pins, more) =>
     `Where your tool keeps the chart and its values, pin ${pins}.${more} Let the tool apply that change.`,
+  upgrade: upgradeWithTool,
 };

@@ -1,5 +1,5 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
-import { labelsAt, textAt } from "../cluster/fields";
+import { chartIn } from "../chart/chartVersion";
 import { KubeError, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { statefulSetsPath } from "../cluster/paths";
@@ -40,7 +40,7 @@ export async function liveRelease(
       renderedStorage(config) === "raft"
         ? raftValues(haRaftConfig(layerOf(layer)) ?? configValue(rendered), replicas)
         : STANDALONE_VALUES,
-    chart: chartOf(set),
+    chart: chartIn(set) ?? { name, version: "" },
     ...storedState(pauseSecret, layer),
     lastApply: { ready: "True", hasAppliedObjects: true, generation, observedGeneration: generation },
     helmRecord: { name: helmOwnerOf(set) },
@@ -79,11 +79,4 @@ export function storageTypeIn(config: ServerConfig): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Reads the chart's name and version from the pod label `helm.sh/chart`, such as `openbao-0.29.2`. */
-function chartOf(set: V1StatefulSet): Release["chart"] {
-  const label = labelsAt(set, "spec", "template", "metadata", "labels")["helm.sh/chart"];
-  const [, chart, version] = /^(.+?)-(v?\d+\..*)$/.exec(label ?? "") ?? [];
-  return { name: chart ?? textAt(set, "metadata", "name") ?? "", version: version ?? "" };
 }

@@ -8,7 +8,8 @@ import { reaches, STAGES, type MigrationConfig, type Stage } from "../config/con
 import { boundPlanFile } from "../gate/approval/boundPlan";
 import { staleReadsOf } from "../gate/availability/staleReads";
 import { dutiesAfterLand } from "../gate/status/duties";
-import { readOpenTasks, taskLines } from "../gate/status/openTasks";
+import { readOpenTasks, taskLines, upgradeFirst } from "../gate/status/openTasks";
+import { readUpgradeTask } from "../gate/status/upgradeTask";
 import { dutyLines, staleReadsLines } from "../gate/status/statusText";
 import type { PassedGate } from "../gate/gate";
 import { valueOr } from "../gate/read/observed";
@@ -69,9 +70,11 @@ export function dutiesOutput(
   if (!isLand && !hasTasks) return {};
   const context = kube.config.getCurrentContext();
   const place = { stack: pulumi.getStack(), namespace: config.namespace, ...(context && { context }) };
+  const tasks = async () =>
+    upgradeFirst(await readUpgradeTask(config, { kube }, state), await readOpenTasks(config, { kube }));
   const lines = async (): Promise<string[]> => [
     ...(isLand ? dutyLines(dutiesAfterLand(state, config), place) : []),
-    ...(hasTasks ? taskLines(await readOpenTasks(config, { kube }), place) : []),
+    ...(hasTasks ? taskLines(await tasks(), place) : []),
     ...(isLand ? staleReadsLines(staleReadsOf(state, config, true), place) : []),
   ];
   // The result of a step can be a secret of the stack. The lines do not depend on it, and must not become one.

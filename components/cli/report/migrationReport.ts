@@ -7,7 +7,7 @@ import { migrationMethod } from "../../config/migrationMethod";
 import { programVersion } from "../../config/programVersion";
 import { availabilitySentences } from "../../gate/availability/availability";
 import { DUTIES_TITLE } from "../../gate/status/duties";
-import { TASKS_TITLE, type OpenTask } from "../../gate/status/openTasks";
+import { TASKS_TITLE, upgradeFirst, type OpenTask } from "../../gate/status/openTasks";
 import type { RemedyPart } from "../../config/remedy";
 import { placeOf, type Status } from "../../gate/status/status";
 import { targetLine } from "../../gate/status/statusText";
@@ -26,6 +26,7 @@ import {
   notComparedSentence,
 } from "../../run/comparisonLine";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
+import { compareVersions } from "../../text/version";
 import type { ReportBlock, ReportDocument, ReportTable } from "./document";
 import { COMPARISONS, lastComparisonLine, UNCOUNTED_WRITES } from "./lastComparison";
 import { findOutages, type Outage, NOT_RECORDED } from "./outages";
@@ -124,6 +125,7 @@ export function buildMigrationReport(data: MigrationData): ReportDocument {
           version,
         ]),
       },
+      versionTable(status, journal),
       {
         title: "Stages",
         head: ["Stage", "State", "Passed (UTC)", "By"],
@@ -204,8 +206,25 @@ function taskList({ status, tasks = [] }: MigrationData): Pick<ReportDocument, "
   const place = placeOf(status, status);
   const block = (part: RemedyPart): ReportBlock =>
     typeof part === "string" ? part : { code: "tool" in part ? [commandLine(part, place)] : part.snippet };
-  const items = tasks.map(({ text, fix }) => [text, ...fix.map(block)]);
+  const items = upgradeFirst(status.upgrade, tasks).map(({ text, fix }) => [text, ...fix.map(block)]);
   return items.length === 0 ? {} : { list: { title: TASKS_TITLE, items } };
+}
+
+/** An upgrade after stage land changes both versions, so the journal has those of the migration. */
+function versionTable({ servers, chart }: Status, journal: readonly JournalEntry[]): ReportTable {
+  const migrated = journal.filter(isEntryOf(["inventory-backup", "inventory-cutover", "ending"], "done"));
+  const version = migrated.findLast(({ observed }) => observed.version !== undefined)?.observed.version;
+  const running = [...new Set(servers.flatMap((server) => server.version ?? []))].sort(compareVersions);
+  return {
+    title: "Versions",
+    head: ["When", "OpenBao", "Chart"],
+    rows: [
+      ...(version === undefined
+        ? []
+        : [["During the migration", version, lastDone(journal, "ending")?.observed.chart ?? "not recorded"]]),
+      ["Now", running.join(", ") || "not known", chart?.version ?? "not known"],
+    ],
+  };
 }
 
 function dutyTables(status: Status): ReportTable[] {

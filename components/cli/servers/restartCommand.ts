@@ -2,7 +2,7 @@ import { LeaseHeld } from "../../cluster/lease";
 import { ignoreOutput } from "../../local/gitIgnore";
 import { amount, clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
-import { askToSet, remedyText } from "../../config/remedy";
+import { askToSet, remedyOf, remedyText, withRemedy } from "../../config/remedy";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/derived/seal";
@@ -13,6 +13,9 @@ import { hasPermission } from "../../openbao/hardenNeeds";
 import { NoKey } from "../../openbao/keys/keySecret";
 import { keyPlace } from "../../openbao/keys/keySource";
 import type { UnsealMethod } from "../../openbao/keys/unsealMethod";
+import { tagOf } from "../../openbao/imageTag";
+import { CURRENT_RELEASE, endsKubernetesRenewals, renewalWarning } from "../../openbao/upgrade/releases";
+import { readUpgradeRecord } from "../../steps/upgradeRecord";
 import { Refused, type StepContext } from "../../run/step";
 import { advanceRaftLog } from "../../server/catchUp";
 import { endLeaderOnly, isLeaderOnly } from "../../server/leaderOnly";
@@ -30,7 +33,7 @@ import { stackConfig, stackName } from "../stackFile";
 import { askUser, parseArguments, type Command } from "../terminal";
 import { abortable, withSignals } from "./interruption";
 import { planRestart, refuseUnsafeChange, requireMigrated, type RestartPlan } from "./restartPlan";
-import { pendingServers } from "./unsealPlan";
+import { pendingServers, sealStatusIn } from "./unsealPlan";
 import { failWithOutlook, UNSEAL_KEYS, unsealServers, withServers } from "./unsealServers";
 import { replaceIdlePod } from "../../server/podControl";
 
@@ -152,7 +155,8 @@ async function prepare(
   const warning = staleReadsLines(staleReadsAfterRestart(facts, config, plan.image), ctx.place);
   const unproven = await examineNextPods(ctx, plan, pendingServers(facts, config).length > 0);
   const keys = await transitWarning(ctx, plan, config.readTimeoutSeconds);
-  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ...keys, ""].join("\n"));
+  const tokens = await tokenWarning(ctx, plan, sealStatusIn(facts, plan.leader)?.version ?? "");
+  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ...tokens, ...keys, ""].join("\n"));
   return plan;
 }
 
@@ -187,6 +191,13 @@ async function transitWarning(
   if (which === undefined) return [];
   const risk = `WARNING: ${which} may exist only in the memory of ${leader}, which runs with the cache. This restart would destroy such a key, and its ciphertexts could never be decrypted.`;
   return ["", remedyText([risk, ...STORE_KEYS_FIRST], ctx.place)];
+}
+
+/** Warns if the new image cannot renew the tokens that Kubernetes auth has issued. */
+async function tokenWarning(ctx: StepContext, plan: RestartPlan, running: string): Promise<string[]> {
+  if (!plan.changesImage || !endsKubernetesRenewals(running, tagOf(plan.image) ?? CURRENT_RELEASE)) return [];
+  const mounts = (await readUpgradeRecord(ctx)).storeUse?.kubernetesAuth;
+  return mounts?.count === 0 ? [] : ["", `WARNING: ${renewalWarning(mounts && describeMounts(mounts))}`];
 }
 
 async function requireToken(ctx: StepContext, { leader, replicas }: RestartPlan): Promise<void> {
@@ -233,6 +244,15 @@ function describePlan({ input }: StepContext, plan: RestartPlan, method: UnsealM
   ];
 }
 
+/** If a pod has the new image already, the old one would be a downgrade. */
+function keepOldImage({ pods, replicas, image }: RestartPlan): string[] {
+  const old = pods.filter((pod) => pod.image !== image);
+  if (old[0] === undefined || old.length < replicas) return [];
+  return [
+    `Any pod that restarts gets the new image. If you cannot remove the cause now, set ${clean(old[0].image)} in your Helm values again, and apply them.`,
+  ];
+}
+
 async function replacePods(
   ctx: LeaseContext,
   command: CommandContext,
@@ -247,7 +267,10 @@ async function replacePods(
     refuseUnsafeChange(await command.readFacts(), command.config, plan.image);
     return outdatedPods(ctx);
   };
-  if (plan.snapshot !== undefined) await io.saveSnapshot(ctx, plan.snapshot);
+  if (plan.snapshot !== undefined)
+    await io.saveSnapshot(ctx, plan.snapshot).catch((error: unknown) => {
+      throw error instanceof Refused ? withRemedy(error, [...remedyOf(error), ...keepOldImage(plan)]) : error;
+    });
   // A pod that was down may have become a voter that the quorum needs, so the plan is made again.
   const outdated = await pendingPods();
   const now = planRestart(await command.readFacts(), command.config, ctx.place.stack, outdated);

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { own } from "../../config/commands";
 import type { JournalEntry } from "../../cluster/journal";
 import { awaitedMerge } from "../../gate/status/advice";
-import { taskLines, type OpenTask } from "../../gate/status/openTasks";
+import { taskLines, upgradeFirst, type OpenTask } from "../../gate/status/openTasks";
 import { placeOf, type Status } from "../../gate/status/status";
 import { dutyLines, staleReadsLines, statusLines } from "../../gate/status/statusText";
 import { type Paint } from "../../text/prose";
@@ -39,14 +39,17 @@ export function lastScreen(
   const hasReported = showsDuties && isDeepStrictEqual(status.next.commands, [own("report")]);
   const place = placeOf(status, status);
   // The advice on old data comes last, so that the duties do not push it off the screen.
-  const { staleReads, ...rest } = status;
+  const { upgrade, ...withoutUpgrade } = status;
+  const { staleReads, ...rest } = withoutUpgrade;
   return [
     "",
-    ...statusLines(showsDuties ? rest : status, paint, !hasReported),
+    ...statusLines(showsDuties ? rest : withoutUpgrade, paint, !hasReported),
     ...runEnding(history, afterUpdate),
     ...(showsDuties ? ["", ...dutyLines(duties, place)] : []),
     // A status has no duties if it may be that of another cluster.
-    ...(duties !== undefined && diagnosis.served === true ? taskLines(tasks, place) : []),
+    ...(duties !== undefined && diagnosis.served === true
+      ? taskLines(upgradeFirst(upgrade, tasks), place)
+      : []),
     ...(showsDuties ? staleReadsLines(staleReads, place) : []),
   ];
 }

@@ -27,6 +27,11 @@ export interface Advice {
   readonly commands: readonly Command[];
 }
 
+export const WRITE_REPORT: Advice = {
+  text: "The migration is complete. To write its report:",
+  commands: [own("report")],
+};
+
 /** The parts of the migration's status on which the advice depends. */
 interface StatusForAdvice {
   readonly stages: readonly { readonly stage: Stage; readonly state: string }[];
@@ -196,8 +201,7 @@ function afterMigration(facts: StatusFacts, config: MigrationConfig): Advice {
   const down = Array.from({ length }, (_, ordinal) => `${config.release}-${ordinal}`).filter(
     (pod) => diagnosePod(facts, config, pod) !== undefined,
   );
-  if (down.length === 0)
-    return { text: "The migration is complete. To write its report:", commands: [own("report")] };
+  if (down.length === 0) return WRITE_REPORT;
   // The pending manual action already says how to unseal.
   if (serversToUnseal(facts, config).length > 0)
     return { text: "To check the servers again:", commands: [own("status")] };

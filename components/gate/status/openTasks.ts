@@ -1,5 +1,6 @@
 // Lists what the user still has to do once after stage land. Each task follows from the cluster, and so disappears when
-// it is done. The last screen, the stack's outputs and the report all take the list from here.
+// it is done. The last screen, the stack's outputs and the report all take the list from here, and put the task of
+// upgradeTask.ts in front of it.
 import { currentEntries, isEntryOf, lastDone } from "../../cluster/journal";
 import { docsPath, own, type Place } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
@@ -27,6 +28,8 @@ export interface OpenTask {
   readonly fix: readonly RemedyPart[];
   /** The sentence with a link that the screen shows in place of the fix. */
   readonly onScreen?: string;
+  /** True if the screen shows the fix however long it is. @default false */
+  readonly showsFix?: boolean;
 }
 
 /**
@@ -71,6 +74,13 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
       facts.volumeUsers.unread,
     ),
   ];
+}
+
+export function upgradeFirst(
+  upgrade: OpenTask | undefined,
+  others: readonly OpenTask[],
+): readonly OpenTask[] {
+  return upgrade === undefined ? others : [upgrade, ...others];
 }
 
 function scheduleSnapshots({ workloads }: TaskFacts): OpenTask[] {
@@ -127,13 +137,18 @@ const MAX_FIX_LENGTH = 320;
 /** Formats the tasks for a terminal. For a long fix, it refers to the report. */
 export function taskLines(tasks: readonly OpenTask[], place: Place): string[] {
   if (tasks.length === 0) return [];
-  const isLong = ({ fix, onScreen }: OpenTask): boolean =>
-    onScreen === undefined && remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
+  const isLong = ({ fix, onScreen, showsFix }: OpenTask): boolean =>
+    onScreen === undefined && showsFix !== true && remedyLines(fix, place).join("\n").length > MAX_FIX_LENGTH;
   const wrapped = (text: string): string[] => prose(clean(text, 1000), "  ");
+  // The commands are indented further than the sentences between them.
+  const fixLines = (fix: readonly RemedyPart[]): string[] =>
+    fix.flatMap((part) =>
+      typeof part === "string" ? wrapped(part) : remedyLines([part], place).map((line) => `  ${line}`),
+    );
   const lines = tasks.flatMap((task) => {
     const instead = task.onScreen ?? (isLong(task) ? "The report has the fix." : undefined);
     const [first = "", ...rest] = wrapped(instead ? `${task.text} ${instead}` : task.text);
-    return [`-${first.slice(1)}`, ...rest, ...(instead ? [] : remedyLines(task.fix, place, wrapped))];
+    return [`-${first.slice(1)}`, ...rest, ...(instead ? [] : fixLines(task.fix))];
   });
   const again = remedyLines(
     ["This writes the report, with the tasks that are left by then:", own("report")],

@@ -11,6 +11,7 @@ import {
   nextAdvice,
   openRequest,
   rollbackAdvice,
+  WRITE_REPORT,
   pendingManualAction,
   type Advice,
 } from "./advice";
@@ -27,6 +28,8 @@ import { isHeld } from "../read/cluster/readLease";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { phaseOf, isDone, isEndOf, isOfStage, type PhaseName } from "../../run/phase";
 import { phaseIn } from "../derived/progress";
+import { chartInLabels, type ChartVersion } from "../../chart/chartVersion";
+import type { OpenTask } from "./openTasks";
 import { missingIssuerAdvice } from "./missingIssuer";
 import { unfinishedChanges } from "./unfinished";
 
@@ -100,6 +103,10 @@ export interface Status extends Target {
   readonly wayBack?: Advice;
   /** What the user must do from now on. Present once the migration is permanent. */
   readonly duties?: readonly Advice[];
+  /** The upgrade to a version that gets fixes. Present once the migration is permanent, until every server runs one. */
+  readonly upgrade?: OpenTask;
+  /** The chart that has rendered the StatefulSet. Absent if its label does not tell. */
+  readonly chart?: ChartVersion;
 }
 
 /** Returns the stack, namespace and context to insert into the commands that are printed for the user. */
@@ -142,6 +149,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   // Anything else that is wrong with the servers is more urgent.
   const isWell = diagnosis.state === "available" && run === undefined && !isRollingBack;
   const staleReads = isWell ? staleReadsOf(facts, config) : undefined;
+  const chart = chartInLabels(valueOr(facts.statefulSet, undefined)?.podLabels ?? {});
   return {
     format: 1,
     takenAt: facts.takenAt,
@@ -150,6 +158,7 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
     ...target,
     ...(facts.journal.known && { phase }),
     ...seen,
+    ...(chart && { chart }),
     ...(availability && { availability }),
     ...(staleReads && { staleReads }),
     ...(waitsFor && { waitsFor }),
@@ -160,9 +169,17 @@ export function statusOf(facts: StatusFacts, config: MigrationConfig, target: Ta
   };
 }
 
+/** Adds the open upgrade, so that the status does not suggest that nothing is left to do. */
+export function withUpgrade(status: Status, upgrade: OpenTask | undefined): Status {
+  if (upgrade === undefined) return status;
+  const text =
+    "The migration is complete, but OpenBao still needs its upgrade. To write the report, with all open tasks:";
+  return { ...status, upgrade, ...(status.next === WRITE_REPORT && { next: { ...WRITE_REPORT, text } }) };
+}
+
 /** Returns the status as JSON, with each command formatted as the line that a user would type. */
 export function statusJson(status: Status): string {
-  const { diagnosis, availability, staleReads, waitsFor, rehearsal, next, wayBack, duties } = status;
+  const { diagnosis, availability, staleReads, waitsFor, rehearsal, next, wayBack, duties, upgrade } = status;
   const place = placeOf(status, status);
   const printed = (advice: Advice | undefined): object | undefined =>
     advice && { ...advice, commands: advice.commands.map((command) => commandLine(command, place)) };
@@ -181,6 +198,7 @@ export function statusJson(status: Status): string {
     next: printed(next),
     wayBack: printed(wayBack),
     duties: duties?.map(printed),
+    upgrade: upgrade && { text: upgrade.text, fix: remedyText(upgrade.fix, place) },
   });
 }
 

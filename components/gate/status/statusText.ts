@@ -7,6 +7,7 @@ import { availabilitySentences } from "../availability/availability";
 import type { StaleReads } from "../availability/staleReads";
 import type { Diagnosis } from "../diagnosis/diagnosis";
 import { DUTIES_TITLE } from "./duties";
+import { taskLines } from "./openTasks";
 import { placeOf, type ServerStatus, type Status } from "./status";
 import { stepTitle } from "../../run/stepTitles";
 import { COLUMNS, prose, type Paint } from "../../text/prose";
@@ -64,10 +65,18 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
     ...(run === undefined ? [] : prose(`A run by ${run.holder} is in progress${at}.`)),
     ...(status.unfinished ?? []).flatMap((sentence) => prose(sentence)),
     ...diagnosisLines({ ...diagnosis, remedy }, place),
+    ...upgradeLines(status, place),
     ...advice.filter((one) => !isRepeated(one)).flatMap((one) => adviceLines(one, place)),
     ...deadRunLines(status, place),
     ...(diagnosis.served === false ? [`Help in an outage: ${docsPath("emergency.md")}`] : []),
   ];
+}
+
+/** A run, or anything that is wrong with the servers, is more urgent. */
+function upgradeLines({ upgrade, diagnosis, run, waitsFor }: Status, place: Place): string[] {
+  const isCalm =
+    diagnosis.served === true && diagnosis.remedy.length === 0 && (run ?? waitsFor) === undefined;
+  return upgrade === undefined || !isCalm ? [] : [...taskLines([upgrade], place).slice(1), ""];
 }
 
 /** The Lease outlives a run that has died, and a server that only lacks its key should not wait for that. */

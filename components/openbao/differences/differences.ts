@@ -1,4 +1,5 @@
 // The ways in which a mount behaves differently on Raft than on file storage. docs/raft-differences.md explains them.
+import type { MountSample } from "../../cluster/stepFacts";
 import { clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
 import { ISSUER_PATH } from "../issuer";
@@ -35,9 +36,6 @@ const CURED_TRANSIT = {
 } as const;
 
 export type DifferenceId = keyof typeof TEXTS;
-
-/** Some mounts: how many they are, and the paths of the first few, with their namespaces. */
-export type MountSample = { readonly count: number; readonly mounts: readonly string[] };
 
 /** The mounts that each difference concerns. A difference that concerns none is absent. */
 export type AffectedMounts = Readonly<Partial<Record<DifferenceId, MountSample>>>;

@@ -1,4 +1,5 @@
 // A Raft leader that runs with the cache may have the only copy of a transit key in its memory.
+import type { MountSample } from "../../cluster/stepFacts";
 import { booleanAt } from "../../cluster/fields";
 import { bao as baoCommand, docsPath } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
@@ -6,7 +7,7 @@ import { DISABLE_CACHE } from "../config/cacheSetting";
 import type { Credential } from "../keys/concealed";
 import type { OpenBao } from "../openBaoClient";
 import { findAffectedMounts } from "./affectedMounts";
-import { DIFFERENCES_PAGE, type MountSample } from "./differences";
+import { DIFFERENCES_PAGE } from "./differences";
 
 export const STORE_KEYS_FIRST: readonly RemedyPart[] = [
   "Store the keys first, and restart afterwards. Unless you have just done so, rotate each key that your applications use, one at a time, even if the mount does not list it:",

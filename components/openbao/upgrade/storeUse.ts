@@ -1,8 +1,9 @@
 // Asks a running server whether its store uses something that an upgrade to OpenBao 2.7 takes away. It reads no secret.
 import { posix } from "node:path";
 import { textAt } from "../../cluster/fields";
+import type { StoreUse } from "../../cluster/stepFacts";
 import { clean } from "../../text/text";
-import { sampleOf, type MountSample } from "../differences/differences";
+import { sampleOf } from "../differences/differences";
 import type { Credential } from "../keys/concealed";
 import { logsOfDevices, readAuditDevices } from "../neededFiles";
 import type { OpenBao } from "../openBaoClient";
@@ -14,19 +15,6 @@ const REMOVED_TYPES: readonly string[] = ["ldap", "openldap", "kerberos", "radiu
 const IMAGE_VOLUME = /^\/openbao\/(?:logs|file)\//;
 /** Keeps the journal's entry small. */
 const MOST_FILES = 5;
-
-/** The journal stores this record. */
-export type StoreUse = {
-  /** The mounts that run a built-in plugin that 2.7 no longer has. */
-  readonly removedMounts: MountSample;
-  readonly kubernetesAuth: MountSample;
-  /** Absent if the token may not read the audit devices. */
-  readonly audit?: {
-    /** The devices with the format jsonx, which 2.5 has removed. */
-    readonly jsonx: MountSample;
-    readonly filesOnImageVolumes: readonly string[];
-  };
-};
 
 /** @throws Error if the server does not list its mounts */
 export async function readStoreUse(bao: OpenBao, token: Credential): Promise<StoreUse> {

@@ -4,6 +4,7 @@ import { externalFacts } from "../external/externalFacts";
 import { ARGOCD_PERMISSIONS, argoPermissions } from "./argoPermissions";
 import { whyPauseIsBroken } from "./brokenPause";
 import { pinnedRelease, readPin } from "./pinnedRelease";
+import { upgradeWithArgoCd } from "../upgradeAdvice";
 import { noServer } from "../liveRelease";
 
 export const argocdFacts: DeliveryFacts = {
@@ -23,6 +24,7 @@ export const argocdFacts: DeliveryFacts = {
       "Commit that, and let Argo CD sync it.",
     ],
     pin: (_name, pins, more) => `In Git, pin ${pins}.${more} Let Argo CD sync that change.`,
+    upgrade: upgradeWithArgoCd,
   },
   readsValues: false,
   userAppliesValues: false,

@@ -2,6 +2,7 @@ import { docsPath, kubectl } from "../../config/commands";
 import { askToSet, type RemedyPart } from "../../config/remedy";
 import type { DeliveryAdvice } from "../deliveryAdvice";
 import { helmReleaseOf, type ReleaseName } from "../release";
+import { upgradeWithFlux } from "../upgradeAdvice";
 import { describeRelease } from "./fluxCommands";
 import { VALUES } from "../../chart/values";
 import { RECONCILE } from "./fluxOwner";
@@ -50,6 +51,7 @@ export const fluxAdvice: DeliveryAdvice = {
   },
   pin: (of, pins, more) =>
     `In Git, for ${nameInFull(of)}, pin ${pins}.${more} Wait until Flux has applied that commit.`,
+  upgrade: upgradeWithFlux,
 };
 
 /** Turns a snippet of Helm values into a patch of the HelmRelease, which both kubectl and Kustomize accept. */

@@ -11,6 +11,7 @@ import { plainRelease } from "../record/helmName";
 import { HELM_PERMISSIONS, TOOL_READS, HELM_INGRESS_PERMISSIONS } from "./helmPermissions";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import { GENERAL_ADVICE } from "../deliveryAdvice";
+import { upgradeWithHelm } from "../upgradeAdvice";
 import { helm } from "../../config/commands";
 import { releasePermissions } from "./releasePermissions";
 
@@ -35,6 +36,7 @@ export const helmFacts: DeliveryFacts = {
       ...values,
     ],
     pin: (_of, pins, more) => `Upgrade the release as you usually do, but pin ${pins}.${more}`,
+    upgrade: upgradeWithHelm,
   },
   readsValues: true,
   upgradedRelease: plainRelease,

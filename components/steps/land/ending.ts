@@ -1,6 +1,6 @@
 // Before: step resume has made the migration permanent.
-// After: the step has printed what could still cause the loss of the store. If it cannot read the volumes, it reports
-// that instead of failing a completed migration.
+// After: the step has printed what could still cause the loss of the store, and has recorded the versions and what an upgrade
+// of OpenBao would take away. What it cannot read does not fail a completed migration.
 import { textAt } from "../../cluster/fields";
 import { KubeError } from "../../cluster/kubeClient";
 import { lastVerifiedSnapshot } from "../../run/provedSnapshot";
@@ -14,6 +14,7 @@ import {
 } from "../../run/step";
 import { docsPath, kubectl } from "../../config/commands";
 import { remedyLines } from "../../config/remedy";
+import { readUpgradeRecord } from "../upgradeRecord";
 import { retainVolume } from "../../cluster/claimUse";
 
 declare module "../../cluster/stepFacts" {
@@ -23,7 +24,14 @@ declare module "../../cluster/stepFacts" {
      */
     ending: {
       file: "ending";
-      facts: { removedJobs: number; obstacles: readonly string[]; lines: readonly string[] };
+      facts: {
+        removedJobs: number;
+        obstacles: readonly string[];
+        lines: readonly string[];
+        version: string;
+        chart: string;
+        storeUse: StoreUse;
+      };
     };
   }
 }
@@ -45,20 +53,18 @@ export const ending: Step<"ending", [], Facts<"ending">> = {
 
   async act(ctx): Promise<Facts<"ending">> {
     const entries = await ctx.journal.entries();
-    const lines = [
-      `Before you upgrade to OpenBao 2.7, read ${docsPath("day-after.md#upgrade-openbao")}`,
-      ...(lastVerifiedSnapshot(entries) === undefined
+    const lines =
+      lastVerifiedSnapshot(entries) === undefined
         ? [
             `Warning: no snapshot of the new Raft store has been taken and verified. ${docsPath("backups.md")} describes how to take one`,
           ]
-        : []),
-    ];
+        : [];
     const advice = await volumeWarnings(ctx);
     for (const line of lines) ctx.log(line);
     for (const { why, remedy } of advice) ctx.log(why, remedy);
     // Plain `pulumi up` prints these lines in its summary. In a terminal, the step's log has disappeared by then.
     const adviceLines = advice.flatMap(({ why, remedy = [] }) => [why, ...remedyLines(remedy, ctx.place)]);
-    return { lines: [...lines, ...adviceLines] };
+    return { lines: [...lines, ...adviceLines], ...(await readUpgradeRecord(ctx)) };
   },
 
   verify: verifiedByAct,

@@ -79,7 +79,7 @@ export function backupTests(landed: () => Landed): void {
   it("leaves no Job after stage land, and tells the user about the reclaim policy and the upgrade to 2.7", () => {
     assert.equal(kubectl("get", "jobs", "-o", "name"), "");
     assert.match(landed().shown, /reclaim\s+policy\s+Delete[^]*patch pv /);
-    assert.match(landed().shown, /2\.7,\s+read\s+\S*#upgrade-openbao/);
+    assert.match(landed().shown, /Upgrade\s+OpenBao\s+from\s+\S+\s+to\s+2\.7/);
   });
 
   it("takes a newer snapshot with the snapshot command, and keeps the earlier one", () => {

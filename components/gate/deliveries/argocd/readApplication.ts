@@ -14,12 +14,14 @@ import {
 } from "../../../release/argocd/argoApplications";
 import { whoSynced, whyPauseIsBroken } from "../../../release/argocd/brokenPause";
 import { readPin } from "../../../release/argocd/pinnedRelease";
-import { findServerApplication } from "../../../release/argocd/serverApplication";
+import { findServerApplication, sourcesOf } from "../../../release/argocd/serverApplication";
 import { pendingObjects } from "../../../release/argocd/comparison";
 import { usesDelivery } from "../../../config/deliveryConfig";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { deliveryOf } from "../../../release/deliveryOf";
 import type { ReleaseName } from "../../../release/release";
+import type { ChartSource } from "../../../release/upgradeAdvice";
+import { chartName } from "../../../release/values/wrapperChart";
 import { readReleaseJournal } from "../../../run/releaseJournal";
 import type { Obstacle } from "../../../run/step";
 import { applicationServiceValues, pinSources } from "../../../release/argocd/syncOperation";
@@ -97,4 +99,17 @@ export async function readSyncOwners(kube: KubeReader, config: MigrationConfig):
   if (!usesDelivery("argocd", config) && !deliveryOf(config).userAppliesValues) return [];
   const applications = await applicationsOf(kube, config);
   return (await Promise.all(applications.map((one) => syncOwner(kube, one)))).flatMap((one) => one ?? []);
+}
+
+/** Returns where the Application sets the chart's version and values, or undefined for another delivery. */
+export async function readApplicationSource(
+  kube: KubeReader,
+  name: ReleaseName,
+): Promise<ChartSource | undefined> {
+  if (!usesDelivery("argocd", name)) return undefined;
+  const found = await findServerApplication(kube, name);
+  if ("unsupported" in found) return undefined;
+  const { application, chartSource, dependency, mayBeCopy } = found;
+  const isInGit = chartName(sourcesOf(application)[chartSource]) === undefined;
+  return { dependency, mayBeCopy, application: { name: describeApplication(application), isInGit } };
 }

@@ -11,6 +11,7 @@ import {
   NS,
   raftFixture,
   standaloneFixture,
+  STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
 import {
@@ -59,10 +60,30 @@ describe("the report of a migration", () => {
   it("lists the open tasks with their whole fix in a code block, which text from the user's ServiceMonitor cannot break out of", async () => {
     const endpoint = { relabelings: [{ replacement: "</pre><script>\n```\n# a" }] };
     const { markdown, html } = await reportOf(withChartMonitor(landed(), { storage: "raft", endpoint }));
-    assert.match(markdown, /## Still to do\n\n\*\*1\.\*\* Schedule Raft snapshots/);
+    assert.match(
+      markdown,
+      /## Still to do\n\n\*\*1\.\*\* Upgrade OpenBao[^]+\*\*2\.\*\* Schedule Raft snapshots/,
+    );
     assert.match(markdown, /\n\n {4}apiVersion: monitoring\S+\n {4}kind: ServiceMonitor\n/);
     assert.doesNotMatch(markdown, /^ {0,3}(```|# a)/m);
     assert.match(html, /<pre>apiVersion: [^<]+openbao-all-servers[^<]+&lt;script&gt;[^<]+<\/pre>/);
+  });
+
+  it("has the versions of OpenBao and of the chart, during the migration and after an upgrade", async () => {
+    const fixture = withJournal(raftFixture(), [
+      ...UNTIL_LAND,
+      ["ending", "done", { version: "2.6.6", chart: "0.29.6" }],
+    ]);
+    for (const { seal } of Object.values(fixture.servers)) seal["version"] = "2.7.4";
+    fixture.patch(STATEFUL_SET, {
+      spec: { template: { metadata: { labels: { "helm.sh/chart": "openbao-0.30.9" } } } },
+    });
+    const { markdown } = await reportOf(fixture);
+    assert.ok(
+      markdown.includes("| During the migration | 2.6.6 | 0.29.6 |\n| Now | 2.7.4 | 0.30.9 |"),
+      markdown,
+    );
+    assert.doesNotMatch(markdown, /Upgrade OpenBao/);
   });
 
   it("has no list of tasks before stage land", async () => {

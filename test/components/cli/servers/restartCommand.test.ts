@@ -5,6 +5,7 @@ import { OperatedCluster, podPath } from "./operatedCluster";
 import { withTransitMount } from "../../gate/checks/planted/clientHazards";
 import { refuses } from "../../../support/refuses";
 import { LeaseHeld } from "../../../../components/cluster/lease";
+import { Refused } from "../../../../components/run/step";
 import { EXIT } from "../../../../components/steps/runStep";
 
 const SNAPSHOT = "save openbao-backup.prod.2.4.0.snap";
@@ -43,6 +44,31 @@ describe("the command restart", () => {
     for (const { metadata } of await cluster.fixture.kube.list("/api/v1/nodes"))
       cluster.fixture.patch(`/api/v1/nodes/${metadata?.name}`, { spec: { unschedulable: true } });
     await refuses(run(cluster, { ask: () => assert.fail("it has asked") }), "F117", /uncordon/);
+    assert.deepEqual(cluster.events, []);
+  });
+
+  for (const [tag, type, warns] of [
+    ["2.7.4", "kubernetes", true],
+    ["2.6.4", "kubernetes", true],
+    ["2.6.3", "kubernetes", false],
+    ["2.7.4", "approle", false],
+  ] as const)
+    it(`${warns ? "warns" : "does not warn"} before it asks that ${tag} cannot renew the tokens of 2.4.0, with the auth method ${type}`, async () => {
+      const cluster = new OperatedCluster().apply(tag);
+      const leader = cluster.fixture.servers["openbao-0"]!;
+      leader.data = { ...leader.data, "GET /v1/sys/auth": { "apps/": { type } } };
+      await run(cluster, { ask: () => Promise.resolve("no") });
+      assert.equal(/tokens of auth\/apps\/ cannot be renewed/.test(cluster.said.join(" ")), warns);
+    });
+
+  it("replaces no pod if the new image fails its test, and says how to keep the old one", async () => {
+    const cluster = upgraded();
+    const saveSnapshot = () => Promise.reject(new Refused("an item is missing", "F23"));
+    await refuses(
+      run(cluster, { saveSnapshot }),
+      "F23",
+      /Any pod that restarts gets the new image.*:2\.4\.0 in your Helm values/s,
+    );
     assert.deepEqual(cluster.events, []);
   });
 

@@ -63,7 +63,7 @@ describe("the tasks that are still to do after stage land", () => {
     ).join("\n");
     assert.match(
       screen,
-      /from now on:[^]+\n\nStill to do:\n- Schedule Raft snapshots[^]+#scheduled-snapshots$/,
+      /from now on:[^]+\n\nStill to do:\n- Upgrade OpenBao[^]+\n- Schedule Raft snapshots[^]+#scheduled-snapshots$/,
     );
   });
 

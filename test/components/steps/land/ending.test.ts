@@ -18,6 +18,38 @@ describe("step ending, which prints the final summary,", () => {
     await findsDone(ending, fixture);
   });
 
+  it("records the version, and the mounts and audit devices that an upgrade to OpenBao 2.7 affects", async () => {
+    const fixture = await landed();
+    fixture.servers["openbao-0"]!.data = {
+      "GET /v1/sys/mounts": { "ad/": { type: "openldap" }, "accounts/": { type: "kubernetes" } },
+      "GET /v1/sys/auth": {
+        "k8s/": { type: "kubernetes" },
+        "people/": { type: "ldap" },
+        "replaced/": { type: "radius", running_sha256: "ab12" },
+      },
+      "GET /v1/sys/audit": {
+        "xml/": { type: "file", options: { file_path: "/openbao/logs/a", format: "jsonx" } },
+      },
+    };
+    await fixture.run(ending);
+    const { version, storeUse } = (await fixture.context.journal.done("ending"))!.observed;
+    assert.equal(version, "2.4.0");
+    assert.deepEqual(storeUse, {
+      removedMounts: { count: 2, mounts: ["ad/ (openldap)", "auth/people/ (ldap)"] },
+      kubernetesAuth: { count: 1, mounts: ["auth/k8s/"] },
+      audit: { jsonx: { count: 1, mounts: ["xml/"] }, filesOnImageVolumes: ["/openbao/logs/a"] },
+    });
+  });
+
+  it("passes without a record of the store if there is no token", async () => {
+    const fixture = await landed();
+    const facts = await ending.act({
+      ...fixture.context,
+      token: () => Promise.reject(new Error("no token")),
+    });
+    assert.deepEqual([facts.version, facts.storeUse], ["2.4.0", undefined]);
+  });
+
   it("does not warn of a missing snapshot if the first server was unsealed again after the snapshot", async () => {
     const fixture = await landed();
     for (const step of ["unseal-0", "snapshot-drill", "unseal-0"]) await fixture.done(step);
@@ -25,7 +57,7 @@ describe("step ending, which prints the final summary,", () => {
     assert.doesNotMatch(fixture.said.join("\n"), /no snapshot/);
   });
 
-  it("lists the volumes that would be deleted with their claims, warns that there is no snapshot, and links to the notes on upgrading to OpenBao 2.7 (hazard F38)", async () => {
+  it("lists the volumes that would be deleted with their claims, and warns that there is no snapshot (hazard F38)", async () => {
     const fixture = await landed();
     for (const [template, policy] of [
       ["data", "Retain"],
@@ -40,12 +72,7 @@ describe("step ending, which prints the final summary,", () => {
     }
     await fixture.run(ending);
     const said = fixture.said.join("\n");
-    for (const words of [
-      /kubectl --context eu patch pv audit /,
-      /no snapshot/,
-      /2\.7, read .*#upgrade-openbao/,
-    ])
-      assert.match(said, words);
+    for (const words of [/kubectl --context eu patch pv audit /, /no snapshot/]) assert.match(said, words);
     assert.doesNotMatch(said, /patch pv data/);
     const summary = (await fixture.context.journal.done("ending"))?.observed.lines;
     assert.equal(summary?.join("\n"), said, "the summary of plain pulumi up has the commands, too");
