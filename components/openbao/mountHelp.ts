@@ -15,7 +15,7 @@ const ATTEMPTS = 2;
 const NEVER_STARTED = /route entry found, but backend is nil/;
 /** The plugin has crashed. The server starts it again for each request, and that has failed (HTTP 500). */
 const CANNOT_RESTART =
-  /error verifying checksum|checksums did not match|Unrecognized remote plugin message|fork\/exec /;
+  /error verifying checksum|error while validating the command path|checksums did not match|Unrecognized remote plugin message|fork\/exec /;
 const NO_ROUTE = /route entry not found|is tainted/;
 
 /** @param send sends a GET request with this query to the mount's own path */

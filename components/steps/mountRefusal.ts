@@ -16,7 +16,8 @@ const SHOWN = 5;
 /** Keeps the journal's entry small. */
 const RECORDED = 100;
 const FAILED_MOUNT = /failed to create (?:mount|credential) entry/;
-const MISSING_FILE = /open (\/[^\s"\\]+): no such file/;
+/** OpenBao opens the plugin's file to verify its checksum. From 2.6.3 on, it resolves the path before that. */
+const MISSING_FILE = /(?:open|lstat) (\/[^\s"\\]+): no such file/;
 
 export interface BrokenMount extends ProbedMount {
   /** The id that `inventory.accepted` takes. */
