@@ -39,7 +39,7 @@ export interface Delivery extends DeliveryFacts {
     path: readonly (string | number)[],
   ): FixedField | undefined;
   /** Says how a change of the release's post-renderers takes effect. */
-  howToChangePostRenderer?(name: ReleaseName, release: Release): RemedyPart[];
+  howToEditRelease?(name: ReleaseName, release: Release): RemedyPart[];
   /**
    * Says how the user adds these values to the release, and changes nothing else. The default is `applyValues`.
    * @param replicas the live replica count, which is ahead of the Helm values while the followers are added

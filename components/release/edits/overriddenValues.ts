@@ -62,7 +62,7 @@ export async function findOverriddenValues(
     why: `a post-renderer overrides the Helm values of the migration: ${found.join("; ")}`,
     remedy: [
       "Remove that change from the post-renderer. If you need it, make it in the Helm values instead.",
-      ...(delivery.howToChangePostRenderer?.(name, release) ?? [applyAgain]),
+      ...(delivery.howToEditRelease?.(name, release) ?? [applyAgain]),
     ],
   };
 }

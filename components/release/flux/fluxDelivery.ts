@@ -67,7 +67,7 @@ export const fluxDelivery: Delivery = {
 
   fixedField: (release, object, path) => fixedByPostRenderer(requireHelmRelease(release), object, path),
 
-  howToChangePostRenderer(of, { suspended }) {
+  howToEditRelease(of, { suspended }) {
     if (!suspended) return ["Commit that to the HelmRelease in Git, and wait until Flux has applied it."];
     const { namespace, name } = helmReleaseOf(of);
     return [
