@@ -38,7 +38,7 @@ export interface Delivery extends DeliveryFacts {
     object: KubeObject,
     path: readonly (string | number)[],
   ): FixedField | undefined;
-  /** Says how a change of the release's post-renderers takes effect. */
+  /** Says how an edit of the release's own manifest, such as of its post-renderers, takes effect. */
   howToEditRelease?(name: ReleaseName, release: Release): RemedyPart[];
   /**
    * Says how the user adds these values to the release, and changes nothing else. The default is `applyValues`.

@@ -39,7 +39,14 @@ export async function recordedServers(
     .toReversed()
     .values()
     .filter(({ status }) => ["deployed", "superseded"].includes(status))
-    .flatMap((revision) => serverIn(name, helmRecord(revision)))
+    .flatMap((revision) => {
+      try {
+        return serverIn(name, helmRecord(revision));
+      } catch {
+        // A damaged record of an old revision must not keep a rollback from ending the outage.
+        return [];
+      }
+    })
     .take(MOST_REVISIONS)
     .toArray();
 }

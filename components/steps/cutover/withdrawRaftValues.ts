@@ -59,8 +59,11 @@ export async function hasValuesAheadOfData(ctx: StepContext): Promise<boolean> {
     statefulSet.spec?.replicas === 0 ||
     pod0?.metadata?.deletionTimestamp !== undefined;
   if (isStopped || isGoingDown(ctx, now) || !(isPaused(release) || isLeftResumed(release))) return false;
+  // With the defaults of a newer chart, that pod has started on an empty PebbleDB store.
   const hasOldPod =
-    status0 === undefined ? !hasNodeId(statefulSet.spec?.template) : status0.storageType === "file";
+    status0 === undefined
+      ? !hasNodeId(statefulSet.spec?.template)
+      : ["file", "pebbledb"].includes(status0.storageType);
   // An earlier withdrawal may have left the defaults of a chart that has changed during the pause.
   const hasFault = async (): Promise<boolean> =>
     entries.some(isEntryOf(["stop", "ask-raft-values"], "act")) &&

@@ -15,7 +15,7 @@ import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTa
 import { pinValues, setTemplateImage } from "../../release/fileStorage/pinValues";
 import { hasPins, namePins, showPins } from "../../release/fileStorage/pins";
 import { storageTypeIn } from "../../release/liveRelease";
-import { effectiveValues, ownValues, type Release, type ReleaseName } from "../../release/release";
+import { effectiveValues, type Release, type ReleaseName } from "../../release/release";
 import { Refused, type Obstacle, type StepContext } from "../../run/step";
 import type { ServerPod } from "../../server/serverPods";
 import { hasNodeId, readServerState } from "../../server/serverState";
@@ -105,7 +105,7 @@ function valuesObstacle(
       : `${chart} may not start the server on its file storage, and Helm's history no longer shows ${namePins(unknown)} from before the migration`,
     remedy: [
       ...showPins(name, unknown),
-      ...(delivery.howToAddValues?.(name, release, ownValues(name, {})) ?? [delivery.applyValues]),
+      ...(delivery.howToEditRelease?.(name, release) ?? delivery.howToAddValues?.(name, release, {}) ?? []),
     ],
   };
 }

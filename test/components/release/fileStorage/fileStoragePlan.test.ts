@@ -79,6 +79,22 @@ describe("a return to file storage with values that leave the config and the ima
     assert.deepEqual([fixture.values, await faultOf(fixture)], [PINNED, undefined]);
   });
 
+  it("corrects an earlier withdrawal after which the server has started empty on PebbleDB", async () => {
+    const fixture = await new MovedChartFixture("stop").fetched("0.30.9").wrote("stop", "act");
+    fixture.template("2.7.4", false).runs("2.7.4", false).serverConfig(PEBBLE_CONFIG);
+    fixture.kube.patch(RELEASE, { spec: { values: { server: null } } });
+    Object.assign(fixture.servers["openbao-0"]!.seal, { storage_type: "pebbledb", initialized: false });
+    await withdrawRaftValues(fixture.context);
+    assert.deepEqual([fixture.values, await faultOf(fixture)], [PINNED, undefined]);
+  });
+
+  it("ignores a damaged record in Helm's history", async () => {
+    const fixture = await new MovedChartFixture("rollback-values").fetched("0.30.9").swappedBack();
+    fixture.kube.put(revisionPath(2), { ...releaseSecret({ revision: 2 }), data: { release: "AAAA" } });
+    await fixture.run(rollbackValues);
+    assert.deepEqual(fixture.values, PINNED);
+  });
+
   it("passes the old config to Helm after an upgrade to chart 0.30, and tells the user to keep it", async () => {
     const helm = new FakeHelm();
     try {

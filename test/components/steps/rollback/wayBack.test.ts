@@ -40,7 +40,11 @@ describe("the checks before a rollback to file storage, after the chart has move
   it("refuse while Raft serves if Helm's history has lost the old config", async () => {
     const fixture = upgraded();
     fixture.kube.drop(revisionPath(1));
-    await refuses(fixture.run(rollbackBegin), "I12", /no longer shows server\.standalone\.config/);
+    await refuses(
+      fixture.run(rollbackBegin),
+      "I12",
+      /no longer shows server\.standalone\.config[^]*edit helmrelease/,
+    );
   });
 
   it("refuse a standalone config that selects Raft", async () => {
