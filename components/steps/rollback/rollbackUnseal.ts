@@ -11,6 +11,7 @@ import { writingIssuers } from "../issuer/writeIssuers";
 import { isPaused } from "../../release/pause/pauseRecord";
 import { phaseOf } from "../../run/phase";
 import { waitForServices } from "../../server/endpoints";
+import { endBackOff } from "../../server/podControl";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -52,6 +53,8 @@ export const rollbackUnseal: Step<"rollback-unseal"> = {
 
   async act(ctx) {
     const pod = `${ctx.input.release}-0`;
+    // The server may have crashed on the config of a newer chart, before that was corrected.
+    await endBackOff(ctx, pod);
     await waitForPod(ctx, pod);
     const status = await waitForSealStatus(ctx, pod);
     if (status.storageType !== "file" || !status.initialized) {
