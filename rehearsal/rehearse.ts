@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { readJournal } from "../components/cluster/journal";
 import { kubeClient, loadKubeConfig } from "../components/cluster/kubeClient";
+import { TEST_BUILD_VERSION } from "../components/run/evidence/testBuild";
 import { backendEnv } from "./options/backend";
 import { SOURCE_NAMESPACE } from "./objects/namespaces";
 import { cacheDir } from "./tools/cache";
@@ -84,6 +85,10 @@ async function rehearse(
   if (like !== undefined && options.chart === undefined)
     parts = sourceParts({ ...options, chart: await like.chart(runDir) }, runDir, like.values);
   like?.refuseOtherVersions(parts);
+  if (parts.openbao.version === TEST_BUILD_VERSION)
+    log(
+      `OpenBao ${options.openbao} is not on PATH, so the rehearsal runs the test build ${TEST_BUILD_VERSION}, which counts for every release of 2.7. To run the release itself, pass --openbao FOLDER/bao`,
+    );
   const isUsersCluster = options.context !== undefined;
   if (isUsersCluster && kind === undefined) await useOwnCluster(options.context, runDir);
   await ensureTools(log, binaries);

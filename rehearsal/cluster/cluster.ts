@@ -3,7 +3,7 @@ import { kubeClient } from "../../components/cluster/kubeClient";
 import { KubeConfig } from "../../components/cluster/kubernetesLibrary";
 import { cacheDir } from "../tools/cache";
 import { uncordonFaultNodes, healMachine, removeFullDisks } from "./healMachine";
-import type { OpenBaoBuild } from "./openBaoBuild";
+import { toolOf, type OpenBaoBuild } from "./openBaoBuild";
 import { takeLock } from "../tools/lock";
 import { ensureTools } from "../tools/tools";
 import { Api } from "./api";
@@ -55,14 +55,11 @@ const TOOLS = [
   "openssl",
 ];
 
-/**
- * Lists the binaries that a cluster with these OpenBao builds needs. `bao` is left out if every build
- * supplies its own binary.
- */
+/** Lists the binaries that a cluster with these OpenBao builds needs. A build with its own binary needs no tool. */
 export function clusterBinaries(builds: readonly OpenBaoBuild[]): string[] {
   return [
     ...TOOLS,
-    ...(builds.every(({ binary }) => binary !== undefined) ? [] : ["bao"]),
+    ...builds.filter(({ binary }) => binary === undefined).map(toolOf),
     ...(builds.some(({ ubi }) => ubi === true) ? ["gawk"] : []),
   ];
 }

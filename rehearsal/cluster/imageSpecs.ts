@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { NODE_IMAGE, OPENBAO_VERSION, openBaoImage } from "../objects/names";
-import type { OpenBaoBuild } from "./openBaoBuild";
+import { toolOf, type OpenBaoBuild } from "./openBaoBuild";
 import { toolPath } from "../tools/tools";
 import type { TarEntry } from "./tar";
 import { UBI_APPLETS, UBI_PROGRAMS, programPath } from "./ubiPrograms";
@@ -132,7 +132,8 @@ function ubiPrograms(): TarEntry[] {
 }
 
 /** Imitates an official OpenBao image: the user openbao (100:1000), the entry point script, and bao on PATH. */
-function serverImage({ version, binary = toolPath("bao") }: OpenBaoBuild, programs: TarEntry[]): ImageSpec {
+function serverImage(build: OpenBaoBuild, programs: TarEntry[]): ImageSpec {
+  const { version, binary = toolPath(toolOf(build)) } = build;
   const owned = { uid: 100, gid: 1000 };
   const dataFolders = ["config", "data", "file", "logs", "audit"].map((name) =>
     directory(`openbao/${name}`, 0o755, owned),

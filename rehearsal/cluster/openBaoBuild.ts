@@ -1,15 +1,17 @@
 import { spawnSync } from "node:child_process";
 import { resolve } from "node:path";
+import { hasTestBuild, TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
 import { executablesOnPath, isExecutable } from "../tools/locate";
 import { isStaticBinary } from "../tools/staticBinary";
+import { TEST_BUILD_BINARY } from "../tools/toolList";
 import { OPENBAO_VERSION } from "../objects/names";
 
 /** A build of OpenBao that a rehearsal runs. */
 export interface OpenBaoBuild {
   readonly version: string;
   /**
-   * The path of the binary from which the rehearsal cluster's image is built. It is absent for the version
-   * that `npm run tools` provides, and on the user's own cluster, which pulls the official image.
+   * The path of the binary from which the rehearsal cluster's image is built. It is absent for the versions
+   * that the rehearsal compiles itself, and on the user's own cluster, which pulls the official image.
    */
   readonly binary?: string;
   /**
@@ -19,11 +21,17 @@ export interface OpenBaoBuild {
   readonly ubi?: boolean;
 }
 
+/** Returns the name of the tool that provides this version, for a build without a binary of its own. */
+export function toolOf({ version }: OpenBaoBuild): string {
+  return version === TEST_BUILD_VERSION ? TEST_BUILD_BINARY : "bao";
+}
+
 const VERSION = /\d+\.\d+\.\d+(?:-[-.\w]+)?/;
 const RELEASES = "https://github.com/openbao/openbao/releases";
 
 /**
- * Resolves the value of `--openbao` or `--made-by`, which is a version or the path of a binary.
+ * Resolves the value of `--openbao` or `--made-by`, which is a version or the path of a binary. A release of 2.7 that
+ * is neither pulled nor on PATH is replaced by the test build.
  * @param pulled whether the nodes pull the official image
  * @throws Error if there is no matching build. The message explains what was found and what to do.
  */
@@ -47,6 +55,7 @@ export function findOpenBao(flag: string, wanted: string, pulled: boolean): Open
   const builds = seen.flatMap(({ build }) => (typeof build === "object" ? [build] : []));
   const fitting = builds.find(({ version }) => version === fullVersion);
   if (fitting !== undefined) return fitting;
+  if (hasTestBuild(fullVersion)) return { version: TEST_BUILD_VERSION };
   const found = seen.map(
     ({ path, build }) => `${path}, which is ${typeof build === "object" ? build.version : build}`,
   );

@@ -9,6 +9,7 @@ import type { KubeClient } from "../../components/cluster/kubeClient";
 import { statefulSetsPath } from "../../components/cluster/paths";
 import { withLiveAccess } from "../../components/gate/read/liveAccess";
 import { evidenceFile } from "../../components/run/evidence/evidenceFile";
+import { countsForVersion } from "../../components/run/evidence/testBuild";
 import { SOURCE_NAMESPACES } from "../source/install";
 import type { SourceParts } from "../source/sourceParts";
 import { derive, type Derived } from "./derive";
@@ -110,8 +111,12 @@ export class Likeness {
 
   /** @throws Error if `--openbao` or `--chart` selects a different version than production runs */
   refuseOtherVersions(parts: Pick<SourceParts, "openbao" | "chart">): void {
+    const fits = {
+      openbao: countsForVersion(parts.openbao.version, this.derived.openbao),
+      chart: parts.chart.version === this.derived.chart,
+    };
     for (const part of ["openbao", "chart"] as const)
-      if (parts[part].version !== this.derived[part])
+      if (!fits[part])
         throw new Error(
           `--${part}: found version ${parts[part].version}; expected ${this.derived[part]}, which stack ${this.stack} runs. That stack accepts only a rehearsal with the same version`,
         );

@@ -9,7 +9,7 @@ export const USAGE = `npm run rehearse -- [options]
   --seed S        the same seed generates the same content (default 1)
   --namespaces N  number of OpenBao namespaces besides the root; the second is nested in the first (default 2, at most 20)
   --openbao WHAT  the OpenBao to rehearse with: a static Linux binary "bao", or a version (default 2.4.0) that is on PATH
-                  or, with --context, has an official image
+                  or, with --context, has an official image; for any other 2.7.x, it compiles a test build
   --history H     new (default), or upgraded: an older OpenBao creates the store; then the version of --openbao takes over
                   and enables one more mount and auth method, in the root namespace and in a child namespace
   --made-by WHAT  the older OpenBao for --history upgraded, given in the same way as --openbao (default 2.4.0)

@@ -141,6 +141,7 @@ export function runFacts(
       kubernetesPlugin: kubernetesPlugin(),
       ...who,
       ownChart: chart.standIn,
+      openbao: openbao.version,
     }),
   };
 }

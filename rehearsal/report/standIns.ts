@@ -1,3 +1,4 @@
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
 import type { ArgoCdKind } from "../argoCd/chartApplier";
 import type { RehearsalOptions } from "../options/options";
 import type { CommandPlugin } from "../tools/pluginHome";
@@ -18,6 +19,8 @@ export interface UsedParts {
   readonly argoCd?: ArgoCdKind | undefined;
   /** Whether the source was installed from this project's stand-in chart. */
   readonly ownChart: boolean;
+  /** The version of OpenBao that was migrated. */
+  readonly openbao: string;
 }
 
 /**
@@ -31,6 +34,7 @@ export function standInsOf({
   helmController,
   argoCd,
   ownChart,
+  openbao,
 }: UsedParts): string[] {
   const hasHelmRelease = usesDelivery("flux", options);
   const controller = helmController && hasHelmRelease;
@@ -40,6 +44,9 @@ export function standInsOf({
   const how =
     options.flux && controller ? " (from that folder: source-controller does not bring the chart)" : "";
   return [
+    ...(openbao === TEST_BUILD_VERSION
+      ? [`OpenBao 2.7: the test build ${openbao}, from rehearsal/tools/go/openbao-2.7`]
+      : []),
     ...(commandPlugin === "real" ? [] : ["@pulumi/command plugin: rehearsal/standins/commandPlugin"]),
     ...(kubernetesPlugin === "stand-in"
       ? ["@pulumi/kubernetes plugin: rehearsal/tools/go/provider-kubernetes (an older release)"]

@@ -51,7 +51,7 @@ export function sourceParts(
   const openbao = find("--openbao", options.openbao);
   if (storage === "file" && compareVersions(openbao.version, "2.7") >= 0) {
     throw new Error(
-      `--openbao ${options.openbao}: OpenBao ${openbao.version} has no file storage any more; expected 2.4 to 2.6, or a source on Raft (--carry restore or none)`,
+      `--openbao ${options.openbao}: OpenBao has no file storage since 2.7; expected 2.4 to 2.6, or a source on Raft (--carry none or restore)`,
     );
   }
   const madeBy = options.history === "upgraded" ? find("--made-by", options.madeBy) : undefined;

@@ -6,14 +6,16 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
+  writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
 import { cacheDir } from "./cache";
 import { runLogged } from "./childProcess";
 import { partDir } from "./locate";
-import type { GoSource, ToolPart } from "./toolList";
+import type { GoSource, Insertion, ToolPart } from "./toolList";
 import { isAtLeast } from "../../components/text/version";
 
 const PARTIAL = ".partial-";
@@ -64,6 +66,8 @@ export async function buildGoPart(part: ToolPart, source: GoSource, onHeartbeat:
     runLogged({ command: "go", args, cwd: workDir, env, logFile, onHeartbeat, note: buildNote() });
   try {
     copyBesideMain(source, workDir, env);
+    for (const insertion of source.insertions ?? [])
+      await run(["mod", "edit", `-replace=${insertion.module}=${changedCopy(insertion, workDir, env)}`]);
     const output = part.binaries.length === 1 ? join(partial, part.binaries[0] ?? "") : `${partial}/`;
     const ldflags = `-s -w ${source.ldflags}`;
     await run(["build", ...COMPILER_FLAGS, "-ldflags", ldflags, "-o", output, ...source.packages]);
@@ -105,11 +109,37 @@ function keepFolder(
   target: string,
 ): void {
   const draft = join(partial, folder.as);
-  // Go's module cache is read-only and the copy inherits that mode, so make the copy writable.
-  cpSync(inModule(folder, workDir, env), draft, { recursive: true });
-  chmodSync(draft, 0o755);
+  copyWritable(inModule(folder, workDir, env), draft);
   rmSync(join(target, folder.as), { recursive: true, force: true });
   renameSync(draft, join(target, folder.as));
+}
+
+/**
+ * Copies a Go dependency into the work folder, after go has verified its checksum, and makes the insertion there.
+ * @returns the path of the copy, relative to the work folder
+ * @throws Error unless the file has the place of the insertion exactly once
+ */
+function changedCopy(
+  { module, path, after, text }: Insertion,
+  workDir: string,
+  env: NodeJS.ProcessEnv,
+): string {
+  const copy = join("changed", module);
+  copyWritable(inModule({ module, path: "." }, workDir, env), join(workDir, copy));
+  const file = join(workDir, copy, path);
+  const pieces = readFileSync(file, "utf8").split(after);
+  if (pieces.length !== 2)
+    throw new Error(`${path} of ${module} has "${after}" ${pieces.length - 1} times; expected it once.`);
+  writeFileSync(file, pieces.join(after + text));
+  return `./${copy}`;
+}
+
+/** Copies a folder out of Go's module cache. The cache is read-only, and a plain copy would inherit that mode. */
+function copyWritable(from: string, to: string): void {
+  cpSync(from, to, { recursive: true });
+  chmodSync(to, 0o755);
+  for (const entry of readdirSync(to, { recursive: true, withFileTypes: true }))
+    chmodSync(join(entry.parentPath, entry.name), entry.isDirectory() ? 0o755 : 0o644);
 }
 
 /**

@@ -1,3 +1,4 @@
+import { TEST_BUILD_VERSION } from "../../components/run/evidence/testBuild";
 import { anyVersion, between, exactly, sameMinor, type VersionFit } from "./versionFit";
 
 /**
@@ -14,6 +15,16 @@ export interface GoSource {
   readonly besideMain?: { readonly module: string; readonly path: string };
   /** A folder from a Go dependency that is copied next to the built binary, under the name `as`. */
   readonly keepFolder?: { readonly module: string; readonly path: string; readonly as: string };
+  /** Changes to Go dependencies, at most one for each module. The build makes them in a copy of the module. */
+  readonly insertions?: readonly Insertion[];
+}
+
+/** Text that is inserted into a file of a Go dependency, behind the only occurrence of `after`. */
+export interface Insertion {
+  readonly module: string;
+  readonly path: string;
+  readonly after: string;
+  readonly text: string;
 }
 
 /** Describes a tool that is installed with apt-get, which requires root. */
@@ -189,6 +200,45 @@ const goParts: readonly ToolPart[] = [
   },
 ];
 
+/** The name of the test build's binary in the cache. In an image, it is called bao. */
+export const TEST_BUILD_BINARY = "bao-2.7";
+
+/**
+ * The test build of OpenBao 2.7. OpenBao's releases use the SDK and the API client of the same commit, but those two
+ * modules are published only up to 2.7.1. The insertions let the server compile with them. The test build therefore
+ * lacks their later fixes, and does not validate the name of a restored transit key.
+ */
+const testBuildPart: ToolPart = {
+  name: "openbao-test-build",
+  version: TEST_BUILD_VERSION,
+  buildSeconds: 360,
+  binaries: [TEST_BUILD_BINARY],
+  source: {
+    ...go(
+      "openbao-2.7",
+      ["github.com/openbao/openbao/v2"],
+      `-X github.com/openbao/openbao/v2/internal/version.fullVersion=${TEST_BUILD_VERSION}`,
+    ),
+    insertions: [
+      {
+        module: "github.com/openbao/openbao/sdk/v2",
+        path: "helper/keysutil/lock_manager.go",
+        after: "backup string, force bool",
+        text: ", _ func(string) error",
+      },
+      {
+        module: "github.com/openbao/openbao/api/v2",
+        path: "sys_mounts.go",
+        after: "type MountConfigInput struct {",
+        text: '\nCaseSensitiveAlias *bool `json:"case_sensitive_alias,omitempty"`',
+      },
+    ],
+  },
+  fit: exactly(TEST_BUILD_VERSION),
+  onlyIn: [],
+  optional: true,
+};
+
 /**
  * The Flux 2.7 controllers for `npm run rehearse -- --flux`. Each is stored with its
  * CustomResourceDefinitions.
@@ -286,6 +336,7 @@ const gpgPart: ToolPart = {
 export const toolList: readonly ToolPart[] = [
   ...debianParts,
   ...goParts,
+  testBuildPart,
   ...fluxParts,
   ...argoCdParts,
   ...platformParts,

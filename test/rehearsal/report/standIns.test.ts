@@ -2,12 +2,13 @@ import assert from "node:assert/strict";
 import { standInsOf } from "../../../rehearsal/report/standIns";
 
 describe("the list of stand-ins in the rehearsal's report", () => {
-  const used = (options: object, helmController = true, ownChart = true) =>
+  const used = (options: object, helmController = true, ownChart = true, openbao = "2.4.0") =>
     standInsOf({
       options: { delivery: "flux", flux: false, ...options },
       commandPlugin: "real",
       helmController,
       ownChart,
+      openbao,
     }).map((part) => part.split(":")[0]);
   const ofCluster = [
     "NetworkPolicy",
@@ -27,9 +28,14 @@ describe("the list of stand-ins in the rehearsal's report", () => {
     const options = { delivery: "helm", flux: false, context: "own" } as const;
     const parts = { options, commandPlugin: "real", helmController: false, ownChart: false } as const;
     assert.match(
-      standInsOf({ ...parts, kubernetesPlugin: "stand-in" }).join(),
+      standInsOf({ ...parts, kubernetesPlugin: "stand-in", openbao: "2.4.0" }).join(),
       /^@pulumi\/kubernetes plugin.*older/,
     );
+  });
+
+  it("names the test build of OpenBao 2.7, but no release", () => {
+    assert.deepEqual(used({ context: "own" }, false, false, "2.7.3-dev"), ["OpenBao 2.7"]);
+    assert.deepEqual(used({ context: "own" }, false, false, "2.7.3"), []);
   });
 
   it("does not name helm-controller with delivery helm", () =>
@@ -38,7 +44,7 @@ describe("the list of stand-ins in the rehearsal's report", () => {
   it("names Argo CD only if its stand-in ran, and only its CRDs if the real Argo CD ran on this machine", () => {
     const options = { delivery: "external", flux: false, context: "own" } as const;
     const named = (["stand-in", "real", "cluster"] as const).map((argoCd) =>
-      standInsOf({ options, argoCd, commandPlugin: "real", helmController: false, ownChart: true }).map(
+      standInsOf({ options, argoCd, commandPlugin: "real", helmController: false, ownChart: true, openbao: "2.4.0" }).map(
         (part) => part.split(":")[0],
       ),
     );
@@ -55,6 +61,7 @@ describe("the list of stand-ins in the rehearsal's report", () => {
       commandPlugin: "real",
       helmController: true,
       ownChart: true,
+      openbao: "2.4.0",
     });
     assert.match(parts.join("\n"), /standins\/chart \(from that folder: source-controller does not bring/);
   });

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sourceParts } from "../../../rehearsal/source/sourceParts";
+import { clusterBinaries } from "../../../rehearsal/cluster/cluster";
 import { findOpenBao } from "../../../rehearsal/cluster/openBaoBuild";
 import { helmValuesText, PLATFORM_TREE, platformObjects } from "../../../rehearsal/source/platformFiles";
 import { chartFor } from "../../../rehearsal/source/sourceChart";
@@ -71,6 +72,22 @@ describe("the selection of a rehearsal's OpenBao and chart", () => {
     assert.deepEqual(find("2.4.0"), { version: "2.4.0" });
   });
 
+  onX64.it("takes the test build for a release of 2.7, unless that release is on PATH or is pulled", () => {
+    const binary = bao("2.7.4");
+    assert.deepEqual(find("2.7.4"), { version: "2.7.4", binary });
+    assert.deepEqual(find("2.7.1", true), { version: "2.7.1" });
+    assert.deepEqual(find("2.7.1"), { version: "2.7.3-dev" });
+    assert.throws(() => find("2.8.0"), /needs a static "bao" 2\.8\.0/);
+  });
+
+  it("compiles only the versions of OpenBao that the rehearsal runs", () => {
+    const compiled = (...wanted: string[]) =>
+      clusterBinaries(wanted.map((one) => find(one))).filter((name) => name.startsWith("bao"));
+    assert.deepEqual(compiled("2.4.0"), ["bao"]);
+    assert.deepEqual(compiled("2.7.4"), ["bao-2.7"]);
+    assert.deepEqual(compiled("2.7.4", "2.4.0"), ["bao-2.7", "bao"]);
+  });
+
   it("takes the official chart from a folder or an archive, and reads its version from Chart.yaml", () => {
     assert.deepEqual(chartFor(undefined, dir).standIn, true);
     const chart = join(dir, "checkout", "openbao");
@@ -87,7 +104,7 @@ describe("the selection of a rehearsal's OpenBao and chart", () => {
   it("refuses OpenBao 2.7 if the source is on file storage, and accepts it for Raft", () => {
     const parts = (storage: "file" | "raft") => () =>
       sourceParts({ openbao: "2.7.0", context: "own", storage, history: "new" }, dir).openbao.version;
-    assert.throws(parts("file"), /OpenBao 2\.7\.0 has no file storage any more; expected 2\.4 to 2\.6/);
+    assert.throws(parts("file"), /2\.7\.0: OpenBao has no file storage since 2\.7; expected 2\.4 to 2\.6/);
     assert.equal(parts("raft")(), "2.7.0");
   });
 

@@ -3,6 +3,7 @@ import { STAGES, type MigrationConfig, reaches, type Stage } from "../../../conf
 import { type Evidence, passedId } from "../../../run/evidence/evidence";
 import { planDifferences, planDigest } from "../../../run/evidence/planDigest";
 import { REHEARSAL_LABEL } from "../../../run/evidence/rehearsalLabel";
+import { countsForVersion } from "../../../run/evidence/testBuild";
 import {
   fail,
   failIfAny,
@@ -164,7 +165,10 @@ function stageProblems(
   const early =
     age < -CLOCK_TOLERANCE_MS ? [`stage ${stage} was passed in the future (${one.passedAt})`] : [];
   const currentPlan = planPartsOf(state, config);
-  const rehearsed =
-    one.plan.chart === chartOfRange(state) ? { ...one.plan, chart: currentPlan.chart } : one.plan;
+  const rehearsed = {
+    ...one.plan,
+    ...(one.plan.chart === chartOfRange(state) && { chart: currentPlan.chart }),
+    ...(countsForVersion(one.plan.openbao, currentPlan.openbao) && { openbao: currentPlan.openbao }),
+  };
   return [...old, ...early, ...unresolved(currentPlan), ...planDifferences(rehearsed, currentPlan)];
 }

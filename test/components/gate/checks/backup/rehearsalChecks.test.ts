@@ -209,6 +209,20 @@ describe("the check rehearsal-evidence", () => {
     });
   });
 
+  it("accepts a rehearsal with the test build for every release of 2.7, and a release only for itself", async () => {
+    const running = (tag: string) =>
+      standaloneFixture().patch(STATEFUL_SET, {
+        spec: { template: { spec: { containers: [{ name: "openbao", image: `openbao/openbao:${tag}` }] } } },
+      });
+    const outcome = async (rehearsedTag: string, tag: string) =>
+      (await ask(running(tag), (await rehearsed(running(rehearsedTag)))())).outcome;
+    assert.equal(await outcome("2.7.3-dev", "2.7.0"), "PASS");
+    assert.equal(await outcome("2.7.3-dev", "2.7.4"), "PASS");
+    assert.equal(await outcome("2.7.3-dev", "2.6.6"), "FAIL");
+    assert.equal(await outcome("2.7.3-dev", "2.8.0"), "FAIL");
+    assert.equal(await outcome("2.7.3", "2.7.4"), "FAIL");
+  });
+
   it("reports a chart version or an OpenBao version that differs from the rehearsal's (F64)", async () => {
     const view = (await rehearsed(standaloneFixture()))();
     const chart = standaloneFixture().patch(RELEASE, { spec: { chart: { spec: { version: "0.30.0" } } } });
