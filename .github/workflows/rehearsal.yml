@@ -49,7 +49,7 @@ jobs:
           echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
           sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=524288
       - name: Pull the official chart
-        run: helm pull openbao --repo https://openbao.github.io/openbao-helm --version 0.29.2 --untar --untardir "$RUNNER_TEMP/chart"
+        run: helm pull openbao --repo https://openbao.github.io/openbao-helm --version 0.30.9 --untar --untardir "$RUNNER_TEMP/chart"
       - name: Rehearse
         run: npm run rehearse -- --delivery helm --openbao "$OPENBAO" --chart "$RUNNER_TEMP/chart/openbao"
         env:

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { parseAllDocuments } from "yaml";
+import { parse, parseAllDocuments } from "yaml";
 import { chartConfig } from "../../components/openbao/config/chartConfig";
 import { sourceStorage } from "../../components/openbao/config/serverConfig";
 import { raftLayer } from "../../components/release/values/raftLayer";
+import { isAtLeast } from "../../components/text/version";
 import { toolPath } from "../../rehearsal/tools/tools";
 
 /**
@@ -53,7 +54,13 @@ function renderAs(release: string, chart: string, values: Values, ...more: strin
     .filter((object) => object !== null);
 }
 
-const names = (objects: Rendered[]) => objects.map(({ kind, metadata }) => `${kind} ${metadata.name}`).sort();
+/** The name of this object depends on the chart's version, so it has a test of its own. */
+const BINDING = "ClusterRoleBinding";
+const withoutBinding = (objects: Rendered[]) => objects.filter(({ kind }) => kind !== BINDING);
+const names = (objects: Rendered[]) =>
+  withoutBinding(objects)
+    .map(({ kind, metadata }) => `${kind} ${metadata.name}`)
+    .sort();
 
 function one(objects: Rendered[], kind: string, name = "openbao"): Rendered {
   const found = objects.find((object) => object.kind === kind && object.metadata.name === name);
@@ -70,8 +77,8 @@ const standalone = server({});
 const raft = (ha: Values = {}): Values =>
   server({ ha: { enabled: true, raft: { enabled: true, setNodeId: true }, ...ha } });
 
+/** The objects of every mode, besides the ClusterRoleBinding. */
 const always = [
-  "ClusterRoleBinding openbao-server-binding",
   "ConfigMap openbao-config",
   "Pod openbao-server-test",
   "Service openbao",
@@ -92,8 +99,27 @@ const selector = {
   component: "server",
 };
 
+/** Returns true if the chart has this version or a later one. */
+function isSince(version: string, chart: string): boolean {
+  const about = execFileSync(toolPath("helm"), ["show", "chart", chart], { encoding: "utf8" });
+  return isAtLeast((parse(about) as { version: string }).version, version);
+}
+
 for (const [title, chart] of charts) {
   describe(`${title}, as the real Helm renders it,`, () => {
+    it("has a ClusterRoleBinding, whose name begins with the namespace since chart 0.30.3", () => {
+      const start = isSince("0.30.3", chart) ? "openbao-" : "";
+      one(renderAs("bao", chart, standalone), BINDING, `${start}bao-openbao-server-binding`);
+    });
+
+    it("defaults to PebbleDB in a folder of its own since chart 0.30, and to file storage before", () => {
+      const { type, path } = sourceStorage(config(render(chart, standalone)));
+      assert.deepEqual(
+        [type, path],
+        isSince("0.30", chart) ? ["pebbledb", "/openbao/data/pebbledb"] : ["file", "/openbao/data"],
+      );
+    });
+
     it("has exactly the expected objects in standalone mode", () => {
       assert.deepEqual(names(render(chart, standalone)), always);
     });
@@ -371,14 +397,16 @@ for (const [, official] of charts.slice(1)) {
      * labels and probe. A field that is null counts as absent.
      */
     function roadsOf(chart: string, values: Values): Record<string, unknown> {
-      const parts = renderAs("bao", chart, values).map(({ kind, metadata, spec }) => {
+      const parts = withoutBinding(renderAs("bao", chart, values)).map(({ kind, metadata, spec }) => {
         const name = `${kind} ${metadata.name}`;
         if (["Ingress", "Service", "PodDisruptionBudget"].includes(kind)) return [name, { metadata, spec }];
         if (kind !== "StatefulSet") return [name, "rendered"];
         const { readinessProbe } = spec.template.spec.containers[0];
         return [name, [metadata, spec.serviceName, spec.selector, spec.template.metadata, readinessProbe]];
       });
-      return JSON.parse(JSON.stringify(Object.fromEntries(parts), (_, value) => value ?? undefined));
+      const compared = (key: string, value: unknown) =>
+        key === "helm.sh/chart" ? "the chart's version" : (value ?? undefined);
+      return JSON.parse(JSON.stringify(Object.fromEntries(parts), compared));
     }
 
     for (const [title, given] of Object.entries(ROADS))
@@ -391,5 +419,21 @@ for (const [, official] of charts.slice(1)) {
           assert.deepEqual(roadsOf(fixture, values), roadsOf(official, values));
         }
       });
+
+    it("gives each Service its own traffic distribution, which the official chart has since 0.30.7", function () {
+      if (!isSince("0.30.7", official)) return this.skip();
+      const own = (trafficDistribution: string) => ({ trafficDistribution });
+      const service = {
+        ...own("PreferClose"),
+        active: own("PreferSameNode"),
+        standby: own("PreferSameZone"),
+        headless: own("PreferSameNode"),
+      };
+      const values = {
+        ...server({ service, ha: { enabled: true } }),
+        ui: { enabled: true, ...own("PreferClose") },
+      };
+      assert.deepEqual(roadsOf(fixture, values), roadsOf(official, values));
+    });
   });
 }

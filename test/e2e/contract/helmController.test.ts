@@ -119,7 +119,7 @@ describe("Flux's helm-controller, or its stand-in,", function () {
 
   it("installs a new HelmRelease, and reports the conditions and the history in its status", async () => {
     const chart = {
-      spec: { chart: "openbao", version: "0.29.2", sourceRef: { kind: "HelmRepository", name } },
+      spec: { chart: "openbao", version: "0.30.9", sourceRef: { kind: "HelmRepository", name } },
     };
     const spec = { interval: "10m", timeout: "30s", chart, values: base };
     const body = { apiVersion: "helm.toolkit.fluxcd.io/v2", kind: "HelmRelease", metadata: { name }, spec };
@@ -129,7 +129,7 @@ describe("Flux's helm-controller, or its stand-in,", function () {
     assert.equal(condition(release, "Reconciling"), undefined);
     const { history, lastAttemptedRevision, storageNamespace } = release.status ?? {};
     assert.deepEqual([history?.[0]?.version, history?.[0]?.status, history?.length], [1, "deployed", 1]);
-    assert.deepEqual([lastAttemptedRevision, storageNamespace], ["0.29.2", namespace]);
+    assert.deepEqual([lastAttemptedRevision, storageNamespace], ["0.30.9", namespace]);
     assert.equal((await statefulSet()).spec?.replicas, 1);
   });
 

@@ -50,7 +50,7 @@ const values = {
   injector: { enabled: false },
   ui: { enabled: true },
   server: {
-    // This binding is cluster-scoped, and the rehearsal's source may already have one of that name.
+    // This binding is cluster-scoped, so it would outlive the namespace.
     authDelegator: { enabled: false },
     // The API server stores these quantities in another notation.
     resources: { limits: { cpu: "1000m", memory: "0.5Gi" } },
@@ -122,7 +122,7 @@ describe("delivery helm, with the real Helm,", function () {
   it("reads the values, the chart and the status from Helm's release record", async () => {
     const release = await readRelease(kube, NAME);
     assert.deepEqual(release.values, values);
-    assert.deepEqual(release.chart, { name: "openbao", version: "0.29.2" });
+    assert.deepEqual(release.chart, { name: "openbao", version: "0.30.9" });
     assert.equal(release.lastApply.ready, "True");
     assert.deepEqual(await statuses(), [[1, "deployed", false]]);
   });

@@ -19,10 +19,10 @@ import { OPENBAO_VERSION } from "../../../rehearsal/objects/names";
 import { setReclaimPolicy } from "../../../rehearsal/objects/namespaces";
 import { PulumiStack } from "../../../rehearsal/pulumi/pulumiStack";
 import { baoSession, type BaoSession } from "../../../rehearsal/source/baoSession";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { cacheDir } from "../../../rehearsal/tools/cache";
 import { clientBinaries, ensureTools, toolPath } from "../../../rehearsal/tools/tools";
 import { commandsOf } from "../../support/newUser/documentedCommands";
+import { fileStorageChart } from "../../support/onCluster/fileStorageChart";
 import {
   BESIDE_THE_REHEARSAL,
   fillWithKeySecret,
@@ -123,8 +123,10 @@ export function lostQuorum(): void {
     kube = kubeClient(loadKubeConfig());
     const metadata = { name: namespace, labels: { [REHEARSAL_LABEL]: "true" } };
     await kube.create<KubeObject>("/api/v1/namespaces", { metadata });
-    const chart = join(chartFor(process.env["OPENBAO_CHART"], runDir).charts, "openbao");
+    const source = fileStorageChart(runDir);
+    const chart = join(source.chart.charts, "openbao");
     const server = {
+      ...source.server,
       ...BESIDE_THE_REHEARSAL,
       image: { tag: OPENBAO_VERSION, pullPolicy: "IfNotPresent" },
       dataStorage: { size: "1Gi" },

@@ -13,17 +13,14 @@ import { tempFolder } from "../../support/tempFolder";
 import { atTerminal } from "../../support/newUser/atTerminal";
 import { newestTools } from "../../support/newUser/newestTools";
 import { runsIn } from "../../scopes";
+import { fileStorageChart } from "../../support/onCluster/fileStorageChart";
 import { backupTests, WRITE_BACKUP_CONTENT } from "./backups";
 
-const CHART = process.env["OPENBAO_CHART"] ?? join(PROJECT_ROOT, "rehearsal/standins/chart/openbao");
-const VALUES = {
-  injector: { enabled: false },
-  server: {
-    image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },
-    dataStorage: { size: "1Gi" },
-    authDelegator: { enabled: false },
-    readinessProbe: { timeoutSeconds: 25 },
-  },
+const SERVER_VALUES = {
+  image: { tag: "2.4.0", pullPolicy: "IfNotPresent" },
+  dataStorage: { size: "1Gi" },
+  authDelegator: { enabled: false },
+  readinessProbe: { timeoutSeconds: 25 },
 };
 const SECRETS = 30;
 const UNSEAL = /^ +(kubectl .* exec -it .* operator unseal.*)$/;
@@ -49,6 +46,8 @@ function steady(text: string): string {
 
 export function manual(): void {
   const home = tempFolder("walk");
+  const source = fileStorageChart(tempFolder("chart"));
+  const chart = join(source.chart.charts, "openbao");
   let env: NodeJS.ProcessEnv;
   let keys: { unseal_keys_b64: string[]; root_token: string };
   let shown: string;
@@ -87,7 +86,7 @@ export function manual(): void {
       join(home, "values.yaml"),
       ...values.map((one) => `--set=${one}`),
     ];
-    run(["helm", "install", "bao", CHART, "-n", "secrets", ...flags]);
+    run(["helm", "install", "bao", chart, "-n", "secrets", ...flags]);
     await eventually(() => inPod("bao status || [ $? = 2 ]"));
   }
 
@@ -112,7 +111,8 @@ export function manual(): void {
       join(home, ".kube/config"),
       stringify({ ...kubeconfig, contexts, "current-context": "shop" }),
     );
-    writeFileSync(join(home, "values.yaml"), stringify(VALUES));
+    const values = { injector: { enabled: false }, server: { ...SERVER_VALUES, ...source.server } };
+    writeFileSync(join(home, "values.yaml"), stringify(values));
     const tools = pulumiEnv();
     const npm = (key: string) => execFileSync("npm", ["config", "get", key], { encoding: "utf8" }).trim();
     const folders = (["helm", "kubectl"] as const).map((tool) => dirname(toolPath(tool)));
@@ -162,7 +162,7 @@ export function manual(): void {
     ];
     let keyHolders: Promise<unknown> = Promise.resolve();
     const walk = await atTerminal("bash walk.sh", {
-      env: { ...env, CHART, CHECKOUT: PROJECT_ROOT },
+      env: { ...env, CHART: chart, CHECKOUT: PROJECT_ROOT },
       cwd: home,
       answer: (line) => answers.find(([question]) => question.test(line))?.[1],
       onScreen(lines) {

@@ -44,9 +44,14 @@ describe("the list of stand-ins in the rehearsal's report", () => {
   it("names Argo CD only if its stand-in ran, and only its CRDs if the real Argo CD ran on this machine", () => {
     const options = { delivery: "external", flux: false, context: "own" } as const;
     const named = (["stand-in", "real", "cluster"] as const).map((argoCd) =>
-      standInsOf({ options, argoCd, commandPlugin: "real", helmController: false, ownChart: true, openbao: "2.4.0" }).map(
-        (part) => part.split(":")[0],
-      ),
+      standInsOf({
+        options,
+        argoCd,
+        commandPlugin: "real",
+        helmController: false,
+        ownChart: true,
+        openbao: "2.4.0",
+      }).map((part) => part.split(":")[0]),
     );
     assert.deepEqual(named, [
       ["Argo CD", "openbao chart"],

@@ -18,8 +18,8 @@ import { parseSeal } from "../../../rehearsal/options/seal";
 import type { InitReply } from "../../../rehearsal/source/initialise";
 import { gitAs, makePlatformCheckout } from "../../../rehearsal/source/platformCheckout";
 import { VALUES_FILE } from "../../../rehearsal/source/platformFiles";
-import { chartFor } from "../../../rehearsal/source/sourceChart";
 import { installCrds } from "../../../rehearsal/standins/crds/installCrds";
+import { fileStorageChart } from "../onCluster/fileStorageChart";
 import { fill, removeProduction } from "../onCluster/productionServer";
 import { tempFolder } from "../tempFolder";
 
@@ -70,7 +70,9 @@ export class TypicalInstallation {
     const checkout = join(folder, "platform");
     await makePlatformCheckout(checkout, { delivery: "argocd" });
     const [node] = await this.kube.list<KubeObject>("/api/v1/nodes");
+    const { chart, server: storage } = fileStorageChart(folder);
     const server = {
+      ...storage,
       nodeSelector: { "kubernetes.io/hostname": nameOf(node) },
       gateway: { httpRoute: { enabled: true, hosts: ["bao.example.test"], parentRefs: [{ name: "front" }] } },
       // The rest is what the throw-away cluster needs.
@@ -80,7 +82,6 @@ export class TypicalInstallation {
       readinessProbe: { timeoutSeconds: 25 },
     };
     const namespaces = { namespace: this.argoNamespace, destination: this.server.namespace };
-    const chart = chartFor(process.env["OPENBAO_CHART"], folder);
     const repository = await publishForArgoCd(checkout, chart, folder, namespaces);
     writeFileSync(
       join(checkout, VALUES_FILE),

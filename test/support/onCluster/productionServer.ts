@@ -26,7 +26,7 @@ export interface ProductionServer {
 }
 
 export const ENTRIES = 60;
-/** Disables the chart's ClusterRoleBinding, which would have the same name as the rehearsal's. */
+/** Disables the chart's ClusterRoleBinding, which has the same name as the rehearsal's in charts before 0.30.3. */
 export const BESIDE_THE_REHEARSAL = { authDelegator: { enabled: false } };
 
 /** The Flux source of the default rehearsal, with the UBI image. */

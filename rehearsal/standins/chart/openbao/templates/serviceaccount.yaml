@@ -18,7 +18,7 @@ metadata:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ include "openbao.fullname" . }}-server-binding
+  name: {{ include "openbao.namespace" . }}-{{ include "openbao.fullname" . }}-server-binding
   labels:
     {{- include "openbao.labels" . | nindent 4 }}
 roleRef:

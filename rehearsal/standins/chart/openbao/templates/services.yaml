@@ -4,13 +4,13 @@
 {{- $ha := eq (include "openbao.mode" .) "ha" }}
 {{- $wanted := list }}
 {{- if and (ne (include "openbao.mode" .) "external") (eq (toString $service.enabled) "true") }}
-{{- $wanted = append $wanted (dict "suffix" "" "nodePort" "nodePort" "extra" $service.extraLabels "notes" dict) }}
-{{- $wanted = append $wanted (dict "suffix" "-internal" "labels" (dict "openbao-internal" "true") "notes" $service.headless.annotations) }}
+{{- $wanted = append $wanted (dict "suffix" "" "nodePort" "nodePort" "extra" $service.extraLabels "notes" dict "traffic" $service.trafficDistribution) }}
+{{- $wanted = append $wanted (dict "suffix" "-internal" "labels" (dict "openbao-internal" "true") "notes" $service.headless.annotations "traffic" $service.headless.trafficDistribution) }}
 {{- if and $ha (eq (toString $service.active.enabled) "true") }}
-{{- $wanted = append $wanted (dict "suffix" "-active" "nodePort" "activeNodePort" "labels" (dict "openbao-active" "true") "active" "true" "extra" $service.active.extraLabels "notes" $service.active.annotations) }}
+{{- $wanted = append $wanted (dict "suffix" "-active" "nodePort" "activeNodePort" "labels" (dict "openbao-active" "true") "active" "true" "extra" $service.active.extraLabels "notes" $service.active.annotations "traffic" $service.active.trafficDistribution) }}
 {{- end }}
 {{- if and $ha (eq (toString $service.standby.enabled) "true") }}
-{{- $wanted = append $wanted (dict "suffix" "-standby" "nodePort" "standbyNodePort" "active" "false" "extra" $service.standby.extraLabels "notes" $service.standby.annotations) }}
+{{- $wanted = append $wanted (dict "suffix" "-standby" "nodePort" "standbyNodePort" "active" "false" "extra" $service.standby.extraLabels "notes" $service.standby.annotations "traffic" $service.standby.trafficDistribution) }}
 {{- end }}
 {{- end }}
 {{- range $wanted }}
@@ -48,6 +48,9 @@ spec:
   {{- end }}
   {{- with $service.ipFamilies }}
   ipFamilies: {{ toJson . }}
+  {{- end }}
+  {{- with .traffic }}
+  trafficDistribution: {{ . }}
   {{- end }}
   publishNotReadyAddresses: {{ or $headless $service.publishNotReadyAddresses }}
   ports:

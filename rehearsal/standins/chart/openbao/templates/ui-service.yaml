@@ -31,6 +31,9 @@ spec:
   {{- with $ui.serviceIPFamilies }}
   ipFamilies: {{ toJson . }}
   {{- end }}
+  {{- with $ui.trafficDistribution }}
+  trafficDistribution: {{ . }}
+  {{- end }}
   publishNotReadyAddresses: {{ $ui.publishNotReadyAddresses }}
   ports:
     - name: {{ include "openbao.scheme" . }}

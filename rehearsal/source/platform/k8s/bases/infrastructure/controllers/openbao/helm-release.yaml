@@ -12,7 +12,7 @@ spec:
   chart:
     spec:
       chart: openbao
-      version: 0.29.2
+      version: 0.30.9
       sourceRef:
         kind: HelmRepository
         name: openbao
