@@ -3,7 +3,7 @@ import type { EntryNote } from "./entries";
 import { isSettingsItem } from "./readCollections";
 
 /** The requests in each namespace that yield no item of their own, such as the listing of its policies. */
-const FIXED_REQUESTS = { "sys/": 6, "identity/": 13, "auth/token/": 1 };
+const FIXED_REQUESTS = { "sys/": 7, "identity/": 13, "auth/token/": 1 };
 /** The requests for the settings below sys/ that only the root namespace has. */
 const ROOT_REQUESTS = 8;
 

@@ -156,6 +156,7 @@ function readSettings(walk: InventoryWalk): void {
   queueSystemRead(walk, "workflows/manage", async (path) => {
     for (const name of await workflowNames(walk, `sys/${path}/`)) await readSetting(walk, `${path}/${name}`);
   });
+  queueSystemRead(walk, "external-keys/configs", (path) => readExternalKeys(walk, path));
   if (walk.namespace !== "") return;
   readOptionalSetting(walk, "setting", "sys/", KEY_ROTATION);
   queueSystemRead(walk, "config/cors", async (path) => {
@@ -190,6 +191,19 @@ async function readFolder(walk: InventoryWalk, folder: string): Promise<void> {
   for (const key of (await walk.list(`sys/${folder}`)).keys) {
     if (key.endsWith("/")) await readFolder(walk, folder + key);
     else await readSetting(walk, folder + key);
+  }
+}
+
+/** Records the key services that OpenBao 2.7 can use, the references to their keys, and the mounts that may use each key. */
+async function readExternalKeys(walk: InventoryWalk, configs: string): Promise<void> {
+  const pathsBelow = async (folder: string): Promise<string[]> =>
+    (await walk.list(`sys/${folder}`)).keys.map((name) => `${folder}/${name}`);
+  for (const config of await pathsBelow(configs)) {
+    await readSetting(walk, config);
+    for (const key of await pathsBelow(`${config}/keys`)) {
+      await readSetting(walk, key);
+      for (const grant of await pathsBelow(`${key}/grants`)) recordSetting(walk, grant, {});
+    }
   }
 }
 

@@ -19,6 +19,8 @@ export async function probeKey(
   // An imported RSA key may consist of only the public key. It can then encrypt, but every attempt to decrypt
   // causes a server error.
   if (imported === true && /^rsa/.test(String(settings["type"]))) return undefined;
+  // The material of an external key is in a key service, which a test server must not depend on or call.
+  if (settings["type"] === "external-key") return undefined;
   if (walk.probesBefore === undefined) return newProbe(walk, mount, key);
   const before = walk.probesBefore.get(`${walk.namespace}${mount}keys/${key}`);
   // If a client has raised min_decryption_version, the old ciphertext is not expected to decrypt. The

@@ -66,9 +66,10 @@ describe("the test ciphertexts that an inventory stores for transit keys", () =>
     }
   });
 
-  it("are not created for a key that is derived, only signs, or may be an imported public key", async () => {
+  it("are not created for a key that is derived, only signs, is external, or may be an imported public key", async () => {
     const publicHalf = { type: "rsa-4096", imported_key: true };
-    for (const transitSettings of [{ derived: true }, { supports_decryption: false }, publicHalf]) {
+    const external = { type: "external-key" };
+    for (const transitSettings of [{ derived: true }, { supports_decryption: false }, external, publicHalf]) {
       const bao = modelOf({ transitSettings });
       assert.deepEqual([probesOf(await take(bao)), posts(bao.requests)], [[], []]);
     }
