@@ -2,18 +2,13 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { unseal } from "../../components/openbao/openBaoStatus";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScripts/jobScript";
-import {
-  baoBinary,
-  FILE_STORAGE,
-  initialised,
-  PLAIN,
-  RealBao,
-  type Keys,
-} from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { runTrial } from "../support/jobScripts/trialScript";
+
+const { describe } = needsFileStorage();
 
 const KEEP = ".openbao-raft-migration";
 
@@ -22,7 +17,7 @@ describe("Raft's TLS keyring from the trial migration, if the real OpenBao has r
   let keys: Keys;
   let moved: RealBao | undefined;
 
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   beforeEach(async () => {
     source = new RealBao(tempFolder("carried-keyring"));
     await source.start(FILE_STORAGE);

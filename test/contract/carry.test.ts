@@ -3,8 +3,10 @@ import { readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { DEFAULT_MAX_ENTRY_BYTES, maxEntryBytes } from "../../components/run/entrySize";
 import { migrateConfigs } from "../../components/jobs/migrateConfigs";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScripts/jobScript";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+
+const { describe } = needsFileStorage();
 
 const ENTRIES = [
   "core/_keyring",
@@ -20,7 +22,7 @@ const ENTRIES = [
  */
 describe("carry.sh with the real OpenBao (hazards F18, F20)", () => {
   let script: JobScript;
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   beforeEach(() => {
     script = new JobScript("carry.sh");
     // Each file ends with a line break, as those that the server writes do.
@@ -30,7 +32,7 @@ describe("carry.sh with the real OpenBao (hazards F18, F20)", () => {
   });
 
   /** @param bao the shell command that runs migrate */
-  function carried(bao = `exec ${toolPath("bao")} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES, more = {}) {
+  function carried(bao = `exec ${baoBinary()} "$@"`, maxEntry = DEFAULT_MAX_ENTRY_BYTES, more = {}) {
     const configs = Object.entries(migrateConfigs("openbao", maxEntry)).map(([name, text]) => [
       name,
       text.replaceAll("/scratch", join(script.dir, "work")),
@@ -54,7 +56,7 @@ describe("carry.sh with the real OpenBao (hazards F18, F20)", () => {
   it("falls back to the ordinary election timeout if the build rejects the multiplier, as a 32-bit build does", () => {
     // The number is made too large for 64 bits, and the message gets the original number back.
     const { code, result, output } = carried(`sed -i -E 's/(multiplier = "[0-9]{10,})/\\1999999/' "\${3#*=}"
-{ ${toolPath("bao")} "$@" 2>&1 >&3 | sed 's/999999"/"/' >&2; } 3>&1`);
+{ ${baoBinary()} "$@" 2>&1 >&3 | sed 's/999999"/"/' >&2; } 3>&1`);
     assert.deepEqual([code, result["entries"]], [0, 6], output);
     assert.match(readFileSync(join(script.dir, "work/forth.log"), "utf8"), /ElectionTimeout:1000000000,/);
   });
@@ -63,8 +65,8 @@ describe("carry.sh with the real OpenBao (hazards F18, F20)", () => {
    * Sends the signal to migrate once it has copied this many entries to Raft. The read-back runs undisturbed.
    */
   const endedAt = (entries: number, signal: string) => `
-case "$*" in *forth.hcl*) ;; *) exec ${toolPath("bao")} "$@" ;; esac
-${toolPath("bao")} "$@" &
+case "$*" in *forth.hcl*) ;; *) exec ${baoBinary()} "$@" ;; esac
+${baoBinary()} "$@" &
 until [ "$(grep -c 'copied key' $WORK/forth.log)" -ge ${entries} ]; do kill -0 $! || exit 9; done
 kill -${signal} $!
 wait $!`;

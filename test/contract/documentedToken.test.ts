@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { at } from "../../components/cluster/fields";
 import { PROJECT_ROOT } from "../../components/config/projectRoot";
 import { TOKEN_PATHS, tokenView } from "../../components/gate/read/server/readOpenBao";
 import type { Inventory } from "../../components/openbao/inventory/entries";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary";
+import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { unseal } from "../../components/openbao/openBaoStatus";
 
 const OLDER_COMMAND = "token create -orphan -policy=raft-migration -period=72h -field=token";
@@ -36,8 +36,8 @@ describe("the token that the commands in docs/ make, on a real OpenBao (F27)", (
     });
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
-    await server.start(FILE_STORAGE);
+    await ensureBao();
+    await server.start(SOURCE_STORAGE);
     root = await initialised(server);
     bao("namespace", "create", "team");
     for (const namespace of ["-namespace=", "-namespace=team"]) {
@@ -117,7 +117,7 @@ describe("the script in docs/ for a user without a valid token, on a real OpenBa
   it("makes a root token from 3 of 5 shares, also after an attempt with a mistyped share", async () => {
     const page = readFileSync(join(PROJECT_ROOT, "docs/security.md"), "utf8");
     const [, setting = "", script = ""] = /`(disable_unauthed.*?)`.*?```sh\n(.*?)```/s.exec(page) ?? [];
-    await server.start(FILE_STORAGE.replace("tls_disable", `${setting}\n  tls_disable`));
+    await server.start(SOURCE_STORAGE.replace("tls_disable", `${setting}\n  tls_disable`));
     const body = { secret_shares: 5, secret_threshold: 3 };
     const { keys } = (await server.bao.request("PUT", "/v1/sys/init", { body, timeoutMs: 60_000 })).body as {
       keys: string[];
@@ -127,7 +127,7 @@ describe("the script in docs/ for a user without a valid token, on a real OpenBa
     const env = {
       HOME: folder,
       BAO_ADDR: server.address,
-      PATH: `${dirname(baoBinary())}:${process.env["PATH"]}`,
+      PATH: pathWithBao(),
     };
     const type = (shares: readonly string[]) =>
       spawnSync("bash", ["-c", script], { env, input: `${shares.join("\n")}\n`, encoding: "utf8" });

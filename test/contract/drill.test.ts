@@ -6,7 +6,7 @@ import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { isolatedSnapshot } from "../../components/openbao/snapshot/isolatedSnapshot";
 import { forceSnapshot, saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer";
 import { until } from "../../components/run/until";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { FakePostgres } from "./fakePostgres";
@@ -20,7 +20,7 @@ describe("the isolated snapshot of the restore drill, on the real OpenBao,", () 
   const servers: RealBao[] = [];
   let keys: Keys;
 
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   after(async () => {
     postgres.stop();
     for (const server of servers) await server.stop();

@@ -5,9 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FENCE_TEXT, guardJob, type Guard } from "../../components/jobs/stepJobs";
 import { health, unseal } from "../../components/openbao/openBaoStatus";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScripts/jobScript";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+
+const { describe } = needsFileStorage();
 
 describe("the guard and the fence file that delivery external puts on the volume, with the real OpenBao (F40),", () => {
   let folder: string;
@@ -15,7 +17,7 @@ describe("the guard and the fence file that delivery external puts on the volume
   let keys: Keys;
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     folder = mkdtempSync(join(tmpdir(), "guard-"));
     source = new RealBao(folder);
     await source.start(FILE_STORAGE);

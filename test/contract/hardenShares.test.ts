@@ -10,7 +10,8 @@ import { runPhases } from "../../components/steps/runStep";
 import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
 import { PgpHolders } from "../../rehearsal/keyHolders/pgpHolders";
 import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, initialised, type Keys, RealBao } from "../support/realServer/realBao";
+import { baoBinary, ensureBao } from "../support/realServer/baoBinary";
+import { initialised, type Keys, RealBao } from "../support/realServer/realBao";
 import { realStep } from "../support/realServer/realStep";
 import { messageText } from "../../components/run/stepOutput";
 import { PLACE } from "../support/printed";
@@ -24,6 +25,7 @@ describe("step harden-shares with the real OpenBao", () => {
   let server: RealBao;
   let old: Keys;
   before(async () => {
+    await ensureBao();
     await ensureTools(() => undefined, ["bao", "gpg"]);
     folder = mkdtempSync(join(tmpdir(), "rot-"));
     const kubeconfig = join(folder, "kubeconfig");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { compareInventory } from "../../components/openbao/inventory/compareInventory";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { ensureBao } from "../support/realServer/baoBinary";
+import { SOURCE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 
 const hmacKey = Buffer.alloc(32, 1);
@@ -38,9 +38,9 @@ describe("the irreplaceable items whose loss stops a migration, in a child names
     });
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     server = new RealBao(tempFolder("irreplaceable"));
-    await server.start(FILE_STORAGE);
+    await server.start(SOURCE_STORAGE);
     keys = await initialised(server);
     await call("POST", "sys/namespaces/team", {}, "");
     for (const type of ["pki", "ssh", "kv"]) await call("POST", `sys/mounts/key/${type}`, { type });

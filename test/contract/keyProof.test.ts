@@ -9,7 +9,9 @@ import { openBaoAt, type OpenBao } from "../../components/openbao/openBaoClient"
 import { record, sealStatusIfUp, unexpected } from "../../components/openbao/openBaoStatus";
 import { proveKey, type SealedEntries } from "../../components/openbao/keys/proveKey";
 import { freePort } from "../../rehearsal/tools/freePort";
-import { toolPath } from "../../rehearsal/tools/tools";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+
+const { describe } = needsFileStorage();
 
 /** The real server on file storage, on loopback, in a folder of its own. */
 class FileServer {
@@ -28,7 +30,7 @@ class FileServer {
       config,
       `storage "file" { path = "${this.dir}/data" }\nlistener "tcp" {\n  address = "127.0.0.1:${port}"\n  tls_disable = true\n  disable_unauthed_rekey_endpoints = false\n}\n`,
     );
-    this.child = spawn(toolPath("bao"), ["server", `-config=${config}`], { stdio: "ignore" });
+    this.child = spawn(baoBinary(), ["server", `-config=${config}`], { stdio: "ignore" });
     this.client = openBaoAt(`http://127.0.0.1:${port}`);
     for (let tries = 0; (await sealStatusIfUp(this.bao)) === undefined; tries++) {
       if (tries === 150) assert.fail("the server gave no answer within 30 s");
@@ -66,6 +68,7 @@ const texts = (value: unknown) => (Array.isArray(value) ? value.map(String) : []
 describe("the offline proof of the unseal key, on the file storage of a real server (hazard F24),", () => {
   let server: FileServer;
   before(async () => {
+    await ensureBao();
     server = new FileServer();
     await server.start();
   });
@@ -91,8 +94,14 @@ describe("the offline proof of the unseal key, on the file storage of a real ser
   });
 
   it("accepts any two of the three shares after a rekey, but neither a single share nor the old key", async () => {
-    const started = await server.call("PUT", "/v1/sys/rekey/init", { secret_shares: 3, secret_threshold: 2 });
-    const done = await server.call("PUT", "/v1/sys/rekey/update", { nonce: started["nonce"], key: keys[0] });
+    const started = await server.call("PUT", "/v1/sys/rekey/init", {
+      secret_shares: 3,
+      secret_threshold: 2,
+    });
+    const done = await server.call("PUT", "/v1/sys/rekey/update", {
+      nonce: started["nonce"],
+      key: keys[0],
+    });
     const shares = texts(done["keys"]);
     assert.equal(shares.length, 3);
     const entries = server.entries();

@@ -5,22 +5,17 @@ import { migrateConfigs } from "../../components/jobs/migrateConfigs";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { baoSession } from "../../rehearsal/source/baoSession";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { BACKUP, CARRY, FakeVolume, GUARD, KEEP_WRITES, type Job } from "../support/jobScripts/fakeVolume";
 import { putState } from "../support/jobScripts/killedJob";
 import { describeOnLoopDisk, LoopDisk } from "../support/jobScripts/loopDisk";
-import {
-  baoBinary,
-  FILE_STORAGE,
-  initialised,
-  PLAIN,
-  RealBao,
-  type Keys,
-} from "../support/realServer/realBao";
+import { baoBinary, ensureBao, HAS_FILE_STORAGE, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 
 const SECRETS = ["last1", "last2", "last3"];
 
-describeOnLoopDisk("after a power failure just after the copy to Raft, with the real OpenBao (F18),", () => {
+const describe = HAS_FILE_STORAGE ? describeOnLoopDisk : needsFileStorage().describe;
+
+describe("after a power failure just after the copy to Raft, with the real OpenBao (F18),", () => {
   let volume: FakeVolume;
   let server: RealBao;
   let disk: LoopDisk | undefined;
@@ -55,7 +50,7 @@ describeOnLoopDisk("after a power failure just after the copy to Raft, with the 
   }
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     volume = new FakeVolume();
     rmSync(volume.data, { recursive: true });
     server = new RealBao(volume.dir);

@@ -13,6 +13,7 @@ import {
   removePeer,
 } from "../../components/openbao/raftVotes";
 import { until } from "../../components/run/until";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, PLAIN, RealBao } from "../support/realServer/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 
@@ -32,6 +33,7 @@ describe("a joining Raft follower, with the real OpenBao and the documented poli
     RealBao,
     RealBao,
   ];
+  before(ensureBao);
   after(async () => {
     await Promise.all([first.stop(), second.stop()]);
     rmSync(folder, { recursive: true, force: true });
@@ -56,7 +58,7 @@ describe("a joining Raft follower, with the real OpenBao and the documented poli
     );
     assert.equal(await unmarkNonVoter(first.bao, token, "openbao-1"), true);
     await holds("the hold", () => markNonVoter(first.bao, token, "openbao-1"));
-    // OpenBao 2.7 (BAO=PATH) stores no mark for a node that is not yet a member.
+    // OpenBao 2.7 stores no mark for a node that is not yet a member.
     const isLate = await marksOnlyMembers(first.bao, token);
     if (isLate) await promoteAfter("4s", first, root);
 

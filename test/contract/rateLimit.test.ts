@@ -8,8 +8,8 @@ import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { health } from "../../components/openbao/openBaoStatus";
 import { RateLimited } from "../../components/openbao/quota/rateLimited";
 import { until } from "../../components/run/until";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao } from "../support/realServer/realBao";
+import { baoBinary, ensureBao } from "../support/realServer/baoBinary";
+import { SOURCE_STORAGE, initialised, RealBao } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 
 const QUOTA = "sys/quotas/rate-limit/limit";
@@ -41,8 +41,8 @@ describe("taking the inventory under rate limit quotas, on a real OpenBao with t
     );
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
-    await server.start(FILE_STORAGE);
+    await ensureBao();
+    await server.start(SOURCE_STORAGE);
     root = (await initialised(server)).token;
     bao("secrets", "enable", "-path=apps", "kv-v2");
     bao("namespace", "create", "team");

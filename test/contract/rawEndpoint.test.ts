@@ -13,7 +13,8 @@ import { cleanFolders } from "../../components/openbao/storageEntries/cleanNames
 import { readableKeys } from "../../components/openbao/storageEntries/entryNames";
 import { openEntries } from "../../components/openbao/storageEntries/openEntries";
 import { until } from "../../components/run/until";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { needs } from "../support/needs";
+import { ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
 import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { ApiClient } from "./fileOrRaft/apiClient";
@@ -26,7 +27,8 @@ path "*" { capabilities = ["read", "list", "sudo"] }
 path "sys/raw/*" { capabilities = ["create", "read", "update", "delete", "list", "sudo"] }`;
 const MOUNT_TABLE = /^(?:namespaces\/[^/]+\/)?core\/(?:local-)?(?:mounts|auth)(?:\/[^/]+)?$/;
 
-for (const [storage, config] of Object.entries({ Raft: PLAIN, "file storage": FILE_STORAGE }))
+for (const [storage, config] of Object.entries({ Raft: PLAIN, "file storage": FILE_STORAGE })) {
+  const { describe } = config === FILE_STORAGE ? needsFileStorage() : needs();
   describe(`the raw endpoint of a test server on ${storage}`, () => {
     let server: RealBao;
     let keys: Keys;
@@ -41,7 +43,7 @@ for (const [storage, config] of Object.entries({ Raft: PLAIN, "file storage": FI
     }
 
     before(async () => {
-      await ensureTools(() => undefined, ["bao"]);
+      await ensureBao();
       server = new RealBao(tempFolder("raw-endpoint"));
       await server.start(config + RAW);
       keys = await initialised(server);
@@ -143,3 +145,4 @@ for (const [storage, config] of Object.entries({ Raft: PLAIN, "file storage": FI
         assert.deepEqual((await openEntries(server.bao, documented, { isLeftOut })).unopened, []);
       });
   });
+}

@@ -3,18 +3,20 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { sealStatus, unseal } from "../../components/openbao/openBaoStatus";
 import { verifySource } from "../../rehearsal/source/verifySource";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScripts/jobScript";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
 import { RealBao } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { CONTENT, readRecord, recordedCommits } from "../upgrades/record";
 import { keyOf } from "../upgrades/recordedCluster";
 import { writeVolume } from "../upgrades/volumeFiles";
 
+const { describe } = needsFileStorage();
+
 const SUM = ".openbao-raft-migration/carried.sum";
 
 describe("a volume that a release has left during the outage", () => {
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
 
   for (const commit of recordedCommits())
     for (const record of readRecord(commit).filter(({ volume }) => "core/_keyring" in volume))
@@ -24,7 +26,7 @@ describe("a volume that a release has left during the outage", () => {
         // This marker names the folder at which a pod mounts the volume.
         const sum = SUM in record.volume ? readFileSync(join(volume, SUM), "utf8") : undefined;
         if (sum !== undefined) writeFileSync(join(volume, SUM), sum.replace("/openbao/data", script.data));
-        script.carriesCopyOf(volume, toolPath("bao"));
+        script.carriesCopyOf(volume, baoBinary());
         assert.ok(script.has("core/_migration"));
         if (sum !== undefined)
           assert.equal(script.read(SUM).slice(0, 64), sum.slice(0, 64), "it was copied again");

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
 import { terminalWith, wrongShare } from "../../rehearsal/keyHolders/keyHolders";
@@ -14,12 +14,12 @@ import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { parseSeal } from "../../rehearsal/options/seal";
 import { STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
 import { documentedToken } from "../../rehearsal/source/tokens";
-import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
-import { baoBinary, PLAIN, RealBao } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, pathWithBao } from "../support/realServer/baoBinary";
+import { PLAIN, RealBao } from "../support/realServer/realBao";
 
 /** Returns a function that creates servers, each in its own folder. They are stopped after the suite. */
 function servers(): (name: string) => RealBao {
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   const folder = mkdtempSync(join(tmpdir(), "seals-"));
   const started: RealBao[] = [];
   after(async () => {
@@ -79,7 +79,7 @@ describe("the seals of the rehearsal's source, on a real OpenBao (F24)", () => {
     const one = server("people");
     await one.start();
     const { shares } = await init(one.bao, parseSeal("people:3/2")!);
-    const type = terminalWith(toolPath("bao"));
+    const type = terminalWith(baoBinary());
     const command = `bao operator unseal -address=${one.address}`;
     const typed = async (share: string) => await type(command, one.folder, share);
     assert.match(await typed(wrongShare(shares[0]!)), /^Sealed\s+true\s*$/m);
@@ -106,7 +106,7 @@ describe("the token that a rehearsal creates with docs/openbao-policy.hcl, on a 
     await mountKv(root, content);
     await loadKv(root, content, () => undefined);
     await loadEngines(root, content, false);
-    const path = `PATH=${dirname(baoBinary())}:${process.env["PATH"]}`;
+    const path = `PATH=${pathWithBao()}`;
     token = await documentedToken(["env", path, `BAO_ADDR=${one.address}`, "sh"], given.rootToken);
   });
 

@@ -11,9 +11,9 @@ import { saveSnapshot } from "../../components/openbao/snapshot/snapshotTransfer
 import { runPhases } from "../../components/steps/runStep";
 import type { AnyContext } from "../../components/run/step";
 import { restore } from "../../components/steps/cutover/restore";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { base64, EmptyStoreFixture } from "../support/fixtures/emptyStoreFixture";
 import { KEY_SECRET } from "../support/fixtures/stepContext";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 
 const AUDITED = (log: string) => `${PLAIN}
@@ -39,7 +39,7 @@ describe("snapshots and restore on the real OpenBao", () => {
   let clusterId: string | undefined;
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     await source.start(AUDITED(log));
     keys = await initialised(source);
     const call = (path: string, body: object) =>

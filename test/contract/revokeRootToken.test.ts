@@ -7,7 +7,7 @@ import { sealStatus } from "../../components/openbao/openBaoStatus";
 import { revokeRootToken } from "../../components/steps/harden/revokeRootToken";
 import { rotateKey } from "../../components/steps/harden/rotateKey";
 import { runPhases } from "../../components/steps/runStep";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, type Keys, RealBao } from "../support/realServer/realBao";
 import { KEY_SECRET, realStep } from "../support/realServer/realStep";
 import { prints } from "../support/printed";
@@ -20,7 +20,7 @@ describe("stage harden with the real OpenBao:", () => {
   let server: RealBao;
   let keys: Keys;
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     folder = mkdtempSync(join(tmpdir(), "root-"));
     server = new RealBao(folder);
     await server.start();

@@ -12,19 +12,14 @@ import { storedEntries } from "../../components/openbao/snapshot/snapshotEntries
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { streamSnapshotToCopy } from "../../components/server/rollbackTrialRun";
 import { baoSession, urlPath, type BaoSession } from "../../rehearsal/source/baoSession";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { JobScript } from "../support/jobScripts/jobScript";
-import {
-  baoBinary,
-  FILE_STORAGE,
-  initialised,
-  PLAIN,
-  RealBao,
-  type Keys,
-} from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { runTrial } from "../support/jobScripts/trialScript";
 import { conceal } from "../../components/openbao/keys/concealed";
+
+const { describe } = needsFileStorage();
 
 const NAMESPACES = ["", "a/", "a/b/"];
 /** Unusual names that file storage can still hold. */
@@ -75,7 +70,7 @@ describe("the rollback to file storage, with the real OpenBao (hazard F67)", () 
   };
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     folder = mkdtempSync(join(tmpdir(), "way-back-"));
     raft = new RealBao(folder);
     await raft.start(PLAIN);

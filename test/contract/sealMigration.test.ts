@@ -14,7 +14,7 @@ import {
 import { CONFIG, newKey, transitKey } from "../../rehearsal/source/keyServer";
 import { KEY_SERVER } from "../../rehearsal/objects/names";
 import { SEAL_VARIABLE, STATIC, TRANSIT } from "../../rehearsal/source/sealValues";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { promoteAfter, QUICK_AUTOPILOT } from "./autopilot";
 import { conceal } from "../../components/openbao/keys/concealed";
@@ -124,7 +124,7 @@ class Cluster {
 describe("a seal migration of three real servers (I45)", () => {
   let folder: string;
   let cluster: Cluster;
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), "seal-migration-"));
     cluster = new Cluster(folder);

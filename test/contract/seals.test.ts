@@ -7,8 +7,8 @@ import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { sealStatus } from "../../components/openbao/openBaoStatus";
 import { unsealKeyOf } from "../../components/openbao/keys/keySecret";
 import { sendUnsealKey } from "../../components/server/unseal/giveKey";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, RealBao } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { RealBao, SOURCE_STORAGE } from "../support/realServer/realBao";
 import { runTrial } from "../support/jobScripts/trialScript";
 import { reveal } from "../../components/openbao/keys/concealed";
 
@@ -29,13 +29,13 @@ async function init(server: RealBao, body: object): Promise<Init> {
 
 describe("unsealing the real OpenBao", () => {
   let folder: string;
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "seals-"))));
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   it("works with the key Secret's shares, where 3 of 5 shares give the same key as all 5", async () => {
     const server = new RealBao(folder);
-    await server.start(FILE_STORAGE);
+    await server.start(SOURCE_STORAGE);
     const { keys_base64: shares } = await init(server, { secret_shares: 5, secret_threshold: 3 });
     const names = shares.map((_, at) => `share-${at}`);
     const ref = { name: "s", unsealKey: names, rootToken: "t" };
@@ -48,29 +48,40 @@ describe("unsealing the real OpenBao", () => {
     await server.stop();
   });
 
-  it("is automatic at each start of the trial's test server with auto-unseal, and the trial reports a seal error if the key is missing", async () => {
+  /** Initialises a store with a static seal, and stops its server. */
+  async function autoUnsealed() {
     const file = join(folder, "seal.key");
     writeFileSync(file, randomBytes(32));
     const seal = `seal "static" {\n  current_key_id = "one"\n  current_key = "file://${file}"\n}\n`;
     const server = new RealBao(folder);
-    await server.start(FILE_STORAGE + seal);
-    assert.equal(unsealMethodOf("secret", await sealStatus(server.bao)), "itself");
+    await server.start(SOURCE_STORAGE + seal);
+    const methods = [unsealMethodOf("secret", await sealStatus(server.bao))];
     const { root_token: token } = await init(server, { recovery_shares: 1, recovery_threshold: 1 });
     await server.active();
-    assert.equal(unsealMethodOf("people", await sealStatus(server.bao)), "itself");
+    methods.push(unsealMethodOf("people", await sealStatus(server.bao)));
     await server.stop();
+    return { file, seal, token, methods };
+  }
 
-    const away = join(folder, "away");
-    cpSync(join(folder, "data"), join(away, "data"), { recursive: true });
-    const options = { bao: baoBinary(), port: 18_210, key: "", token, quiet: [], seal };
-    const opened: number[] = [];
-    const at = (start: number) => Promise.resolve(void opened.push(start));
-    const done = await runTrial({ ...options, folder }, at);
-    assert.deepEqual([done.code, opened], [0, [1, 2, 3]], done.lines.join("\n"));
+  it("is recognised as automatic with a static seal, before and after the initialisation", async () =>
+    assert.deepEqual((await autoUnsealed()).methods, ["itself", "itself"]));
 
-    renameSync(file, `${file}.away`);
-    const { code, result } = await runTrial({ ...options, folder: away }, at);
-    assert.ok([EXIT_SEAL_UNREACHABLE, EXIT_SERVER_FAILED].includes(code), `exit code ${code}`);
-    assert.match(String(result["said"]), /seal/i);
-  });
+  needsFileStorage().it(
+    "is automatic at each start of the trial's test server with auto-unseal, and the trial reports a seal error if the key is missing",
+    async () => {
+      const { file, seal, token } = await autoUnsealed();
+      const away = join(folder, "away");
+      cpSync(join(folder, "data"), join(away, "data"), { recursive: true });
+      const options = { bao: baoBinary(), port: 18_210, key: "", token, quiet: [], seal };
+      const opened: number[] = [];
+      const at = (start: number) => Promise.resolve(void opened.push(start));
+      const done = await runTrial({ ...options, folder }, at);
+      assert.deepEqual([done.code, opened], [0, [1, 2, 3]], done.lines.join("\n"));
+
+      renameSync(file, `${file}.away`);
+      const { code, result } = await runTrial({ ...options, folder: away }, at);
+      assert.ok([EXIT_SEAL_UNREACHABLE, EXIT_SERVER_FAILED].includes(code), `exit code ${code}`);
+      assert.match(String(result["said"]), /seal/i);
+    },
+  );
 });

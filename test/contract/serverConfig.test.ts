@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { dryStartConfig } from "../../components/openbao/config/loopbackConfig";
-import { toolPath } from "../../rehearsal/tools/tools";
 import { JobScript, type ScriptRun } from "../support/jobScripts/jobScript";
+import { baoBinary, ensureBao, isBaoSince } from "../support/realServer/baoBinary";
 
 const EXIT_CONFIG_REFUSED = 25;
 
@@ -13,11 +13,12 @@ const TLS = 'listener "tcp" {\n  tls_cert_file = "/none/tls.crt"\n  tls_key_file
 function judge(config: string, started = config, hasFiles = true): ScriptRun {
   const job = new JobScript("configTrial.sh");
   const dryStart = dryStartConfig(started, () => hasFiles).replace("/scratch", join(job.dir, "work"));
-  return job.run(`exec "${toolPath("bao")}" "$@"`, { "config-0.hcl": config, "dry-start.json": dryStart });
+  return job.run(`exec "${baoBinary()}" "$@"`, { "config-0.hcl": config, "dry-start.json": dryStart });
 }
 
 describe("the trial of a server config with the real OpenBao", function () {
   this.timeout(60_000);
+  before(ensureBao);
 
   for (const [title, config] of Object.entries({
     "an unknown setting": `${raft('performance_multiplier = 1\n  max_entry_size = "2097152"')}unknown = true\n`,
@@ -28,11 +29,14 @@ describe("the trial of a server config with the real OpenBao", function () {
   }))
     it(`accepts ${title}`, () => assert.deepEqual(judge(config, config, false).result, { accepted: true }));
 
+  it("refuses a setting that is given twice, and names it, but only on OpenBao 2.4 (F114)", () => {
+    const { code, result } = judge(`disable_mlock = true\ndisable_mlock = true\n${raft()}`);
+    if (isBaoSince("2.5")) return assert.deepEqual(result, { accepted: true });
+    assert.match(String(result["said"]), /^The argument disable_mlock at 2:1 was already set.*once$/);
+    assert.equal(code, EXIT_CONFIG_REFUSED);
+  });
+
   for (const [config, reason] of [
-    [
-      `disable_mlock = true\ndisable_mlock = true\n${raft()}`,
-      /^The argument disable_mlock at 2:1 was already set.*once$/,
-    ],
     [raft() + TLS, /tls\.crt: no such file/],
     [raft('max_entry_size = "large"'), /storage of type raft/],
     [`${raft()}log_level = "loud"\n`, /log level/],

@@ -10,17 +10,10 @@ import { listMounts } from "../../components/openbao/passiveEngines";
 import { DEFAULT_MAX_ENTRY_BYTES } from "../../components/run/entrySize";
 import { until } from "../../components/run/until";
 import { judgeLiveServer } from "../../components/steps/comparisonVerdict";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { StepFixture } from "../support/fixtures/stepContext";
 import { JobScript } from "../support/jobScripts/jobScript";
-import {
-  baoBinary,
-  FILE_STORAGE,
-  initialised,
-  PLAIN,
-  RealBao,
-  type Keys,
-} from "../support/realServer/realBao";
+import { baoBinary, ensureBao, HAS_FILE_STORAGE, needsFileStorage } from "../support/realServer/baoBinary";
+import { initialised, PLAIN, RealBao, SOURCE_STORAGE, type Keys } from "../support/realServer/realBao";
 import { refuses } from "../support/refuses";
 
 const hmacKey = Buffer.alloc(32, 1);
@@ -35,7 +28,8 @@ const RECREATED = (n: number): [string, object, string?][] => [
   ["auth/approle/role/preview", { token_ttl: 60 }],
 ];
 
-// The tests follow one store from file storage to Raft, so each test depends on the earlier ones.
+// The tests follow one store from file storage to Raft, so each test depends on the earlier ones. With OpenBao 2.7, the
+// store is on Raft from the start.
 describe("the detection of lost data while clients delete and recreate items, with the real OpenBao,", () => {
   const job = new JobScript("carry.sh");
   let server: RealBao;
@@ -96,10 +90,10 @@ describe("the detection of lost data while clients delete and recreate items, wi
   }
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     rmSync(job.data, { recursive: true });
     server = new RealBao(job.dir);
-    await server.start(FILE_STORAGE);
+    await server.start(SOURCE_STORAGE);
     keys = await initialised(server);
     await call("POST", "sys/mounts/apps", { type: "kv-v2" });
     for (const mount of ["shop", "archive"]) await call("POST", `sys/mounts/${mount}`, { type: "kv" });
@@ -149,7 +143,7 @@ describe("the detection of lost data while clients delete and recreate items, wi
     "an altered entry": () => `cp ${shop}/_s2 ${shop}/_s1`,
     "an emptied mount": () => `rm -r ${shop}`,
   }))
-    it(`stops the copy to Raft at ${what}, and leaves the file storage unchanged`, () => {
+    needsFileStorage().it(`stops the copy to Raft at ${what}, and leaves the file storage unchanged`, () => {
       const original = readFileSync(join(job.data, shop, "_s1"));
       const { result, output } = carry(damage());
       assert.equal(result["problem"], "manifests-differ", output);
@@ -160,8 +154,10 @@ describe("the detection of lost data while clients delete and recreate items, wi
     });
 
   it("reports the clients' deletes, but no loss, on Raft after an intact copy", async () => {
-    const { code, output } = carry();
-    assert.equal(code, 0, output);
+    if (HAS_FILE_STORAGE) {
+      const { code, output } = carry();
+      assert.equal(code, 0, output);
+    }
     await startOnRaft();
     for (let pass = 0; pass < 10; pass++) {
       const { lost, deleted = 0 } = await judge();

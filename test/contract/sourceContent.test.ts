@@ -12,12 +12,8 @@ import { type Issuer, newIssuer } from "../../rehearsal/source/jwtIssuer";
 import { LATE, loadEngines, loadJwtAuth, loadLate, loadTempNames } from "../../rehearsal/source/loadEngines";
 import { loadKv, mountKv } from "../../rehearsal/source/loadKv";
 import { verifySource } from "../../rehearsal/source/verifySource";
-import { initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
-
-const FILE = PLAIN.replace(/storage "raft" \{[^}]*\}/, 'storage "file" {\n  path = "DATA"\n}').replace(
-  /cluster_\w+ = .*/g,
-  "",
-);
+import { ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { initialised, RealBao, SOURCE_STORAGE, type Keys } from "../support/realServer/realBao";
 
 describe("the generated content of the rehearsal's source, on a real OpenBao,", () => {
   const content = { seed: "contract", keys: 120, namespaces: 3 };
@@ -33,7 +29,8 @@ describe("the generated content of the rehearsal's source, on a real OpenBao,", 
   });
 
   before(async () => {
-    await server.start(FILE);
+    await ensureBao();
+    await server.start(SOURCE_STORAGE);
     keys = await initialised(server);
     root = baoSession(server.bao, keys.token);
     await mountKv(root, content);
@@ -57,7 +54,7 @@ describe("the generated content of the rehearsal's source, on a real OpenBao,", 
   it("is verified as complete after a restart, in which the server fetches the JWT issuer's keys", async () => {
     await server.stop();
     asked = [];
-    await server.start(FILE);
+    await server.start(SOURCE_STORAGE);
     await unseal(server.bao, keys.key);
     await server.active();
     root = baoSession(server.bao, keys.token);
@@ -65,7 +62,7 @@ describe("the generated content of the rehearsal's source, on a real OpenBao,", 
     assert.deepEqual(asked, ["/.well-known/openid-configuration", "/keys"]);
   });
 
-  it("has files and folders whose names end in .temp in the file storage", () => {
+  needsFileStorage().it("has files and folders whose names end in .temp in the file storage", () => {
     const found = readdirSync(server.data, { recursive: true, withFileTypes: true })
       .filter(({ name }) => name.endsWith(".temp"))
       .map((entry) => `${entry.name}${entry.isDirectory() ? "/" : ""}`);

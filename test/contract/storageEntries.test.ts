@@ -16,12 +16,14 @@ import { readableKeys } from "../../components/openbao/storageEntries/entryNames
 import { openEntries, type OpenOptions } from "../../components/openbao/storageEntries/openEntries";
 import { until } from "../../components/run/until";
 import { freePort } from "../../rehearsal/tools/freePort";
-import { ensureTools } from "../../rehearsal/tools/tools";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { runTrial, type TrialOptions } from "../support/jobScripts/trialScript";
 import { FakePostgres } from "./fakePostgres";
 import { ApiClient } from "./fileOrRaft/apiClient";
+
+const { describe } = needsFileStorage();
 
 const WITH_RAW = `${FILE_STORAGE}\nraw_storage_endpoint = true`;
 /** OpenBao redirects a request with a plain extra slash, but not one with an encoded slash. */
@@ -30,7 +32,7 @@ const BODY = { a: "b", policies: "p", policy: 'path "x" { capabilities = ["read"
 
 /** Starts a server on file storage with the child namespace team. */
 async function started(name: string, config = FILE_STORAGE) {
-  await ensureTools(() => undefined, ["bao"]);
+  await ensureBao();
   const server = new RealBao(tempFolder(name));
   await server.start(config);
   const keys = await initialised(server);

@@ -7,7 +7,7 @@ import { unexpected, unseal } from "../../components/openbao/openBaoStatus";
 import { compareInventory } from "../../components/openbao/inventory/compareInventory";
 import { takeInventory } from "../../components/openbao/inventory/inventory";
 import type { Inventory } from "../../components/openbao/inventory/entries";
-import { ensureTools } from "../../rehearsal/tools/tools";
+import { ensureBao } from "../support/realServer/baoBinary";
 import { initialised, RealBao, type Keys } from "../support/realServer/realBao";
 
 const hmacKey = Buffer.alloc(32, 1);
@@ -39,7 +39,7 @@ describe("the inventory's test ciphertexts for transit keys, on the real OpenBao
   };
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     await server.start();
     keys = await initialised(server);
     await call("sys/mounts/transit", { type: "transit" });

@@ -6,17 +6,12 @@ import { repairMountTables } from "../../components/openbao/mountTables";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { JobScript } from "../support/jobScripts/jobScript";
-import {
-  baoBinary,
-  FILE_STORAGE,
-  initialised,
-  PLAIN,
-  RealBao,
-  type Keys,
-} from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, PLAIN, RealBao, type Keys } from "../support/realServer/realBao";
 import { runTrial } from "../support/jobScripts/trialScript";
+
+const { describe } = needsFileStorage();
 
 const NAMESPACES = ["", "a/", "a/b/", "c@x/"];
 /** Some names end in .temp, as the temporary files of the file storage do. */
@@ -51,7 +46,7 @@ describe("the trial with the real OpenBao", () => {
   let quiet: readonly string[];
 
   before(async () => {
-    await ensureTools(() => undefined, ["bao"]);
+    await ensureBao();
     folder = mkdtempSync(join(tmpdir(), "trial-"));
     const source = new RealBao(folder);
     await source.start(FILE_STORAGE);

@@ -13,10 +13,12 @@ import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { unseal } from "../../components/openbao/openBaoStatus";
 import { mountsOfCopy } from "../../components/openbao/passiveEngines";
 import { until } from "../../components/run/until";
-import { ensureTools } from "../../rehearsal/tools/tools";
 import { FakePostgres } from "./fakePostgres";
-import { baoBinary, FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
+import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { runTrial, type TrialOptions } from "../support/jobScripts/trialScript";
+
+const { describe } = needsFileStorage();
 
 const hmacKey = Buffer.alloc(32, 1);
 
@@ -25,7 +27,7 @@ describe("the trial's copy, with the real OpenBao", () => {
   let source: RealBao;
   let keys: Keys;
 
-  before(() => ensureTools(() => undefined, ["bao"]));
+  before(ensureBao);
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), "copy-"));
     source = new RealBao(folder);

@@ -7,6 +7,8 @@ const CONDITIONS: Readonly<Record<string, () => boolean>> = {
   root: () => process.getuid?.() === 0,
 };
 
+const announced = new Set<string>();
+
 /**
  * Returns mocha's `describe` and `it`, or their forms that skip if the machine lacks something.
  * @param wanted "Linux", "root", the name of a program on PATH, or a description together with whether it is there
@@ -21,6 +23,7 @@ export function needs(...wanted: readonly (string | readonly [what: string, isTh
   });
   if (missing === undefined) return { describe, it };
   // test/all.ts repeats this line before its count.
-  console.log(`Some tests were skipped, because they need ${missing}.`);
+  if (!announced.has(missing)) console.log(`Some tests were skipped, because they need ${missing}.`);
+  announced.add(missing);
   return { describe: describe.skip, it: it.skip };
 }

@@ -1,12 +1,15 @@
-// The differences of docs/raft-differences.md that do not depend on timing. BAO=PATH tests another binary.
+// The differences of docs/raft-differences.md that do not depend on timing. The variable BAO selects another OpenBao.
+// Version 2.7 has no file storage, so its source server is one Raft node.
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { booleanAt, textAt, textsAt } from "../../../components/cluster/fields";
 import { DEFAULT_MAX_ENTRY_BYTES, entryLimit } from "../../../components/run/entrySize";
+import { HAS_FILE_STORAGE, isBaoSince } from "../../support/realServer/baoBinary";
 import { atOnce, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient";
 import { Installation } from "./installation";
 import {
@@ -23,8 +26,15 @@ const SETTINGS = {
   listener: 'max_request_json_strings = 10000\n x_forwarded_for_client_cert_header = "X-Certificate"',
 };
 const LARGEST_BYTES = 600_000;
+/** OpenBao 2.7 stores the transit key that a malformed request creates. */
+const LOSES_NEW_KEYS = !isBaoSince("2.7");
+/** Since 2.6.6 and 2.7.3, the leader applies the settings of the listener to a forwarded request. */
+const FORWARDS_SETTINGS = isBaoSince("2.7.3") || (isBaoSince("2.6.6") && !isBaoSince("2.7"));
 
-async function fillFileStorage(api: ApiClient): Promise<void> {
+/** Encrypts with a key that is only in memory, or with such a version of a key if OpenBao loses no new keys. */
+const encryptOnlyInMemory = LOSES_NEW_KEYS ? encryptAfterBadRequest : encryptAfterLostRotation;
+
+async function fillSource(api: ApiClient): Promise<void> {
   await api.mount("transit", "transit");
   await api.mount("uncached", "transit", { force_no_cache: true });
   for (const mount of ["kv", "unused", "emptied"]) await api.mount(mount, "kv-v2");
@@ -40,38 +50,34 @@ async function writeAndDelete(api: ApiClient, mount: string): Promise<void> {
 
 describe("the same requests on file storage and on Raft, with the real OpenBao", function () {
   this.timeout(600_000);
-  const file = new Installation(SETTINGS);
+  const source = new Installation(SETTINGS);
   const raft = new Installation(SETTINGS);
   /** An installation on Raft with `disable_cache`, and with a `max_entry_size` that fits its content. */
   const cured = new Installation(SETTINGS);
   let curedLimit: number;
 
   async function compare<T>(ask: (one: Installation) => Promise<T>): Promise<Record<string, T>> {
-    const answers = await Promise.all([ask(file), ask(raft), ask(cured)]);
-    return { file: answers[0], raft: answers[1], cured: answers[2] };
-  }
-
-  async function isVersion24(): Promise<boolean> {
-    return textAt(await raft.api.read("sys/health"), "version")!.startsWith("2.4.");
+    const answers = await Promise.all([ask(source), ask(raft), ask(cured)]);
+    return { source: answers[0], raft: answers[1], cured: answers[2] };
   }
 
   before(async () => {
-    await compare((one) => one.install().then(() => fillFileStorage(one.api)));
-    const limit = entryLimit(Math.max(...cured.fileSizes()));
+    await compare((one) => one.install().then(() => fillSource(one.api)));
+    const limit = entryLimit(HAS_FILE_STORAGE ? Math.max(...cured.fileSizes()) : 2 * LARGEST_BYTES);
     curedLimit = limit.maxEntrySize ?? DEFAULT_MAX_ENTRY_BYTES;
     await Promise.all([raft.migrate(), cured.migrate({ disablesCache: true, ...limit })]);
   });
   beforeEach(() => compare((one) => one.findLeader()));
   after(() => compare((one) => one.stop()));
 
-  it("Raft loses a transit key that a malformed request has created, unless the mount does not cache", async () => {
+  it("before 2.7, Raft loses a transit key that a malformed request has created, unless the mount does not cache", async () => {
     const kept = await compare(async (one) => {
       const cached = await encryptAfterBadRequest(one.api, "transit", "new");
       const uncached = await encryptAfterBadRequest(one.api, "uncached", "new");
       await one.changeLeader();
       return [await canDecrypt(one.api, cached), await canDecrypt(one.api, uncached)];
     });
-    assert.deepEqual(kept, { file: [true, true], raft: [false, true], cured: [true, true] });
+    assert.deepEqual(kept, { source: [true, true], raft: [!LOSES_NEW_KEYS, true], cured: [true, true] });
   });
 
   it("no request turns off the cache of an existing transit mount, and resizing the cache destroys a key that is only in memory", async () => {
@@ -84,7 +90,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     );
     assert.deepEqual(flags, [false, true]);
     assert.equal(await api.status("POST", "tuned/cache-config", { size: 1 }), 400);
-    const encrypted = await encryptAfterBadRequest(api, "tuned", "new");
+    const encrypted = await encryptOnlyInMemory(api, "tuned", "new");
     await api.write("tuned/cache-config", { size: 0 });
     assert.equal(await canDecrypt(api, encrypted), false);
     assert.equal(await api.status("GET", "tuned/cache-config"), 200);
@@ -97,7 +103,10 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     await encrypt(api, "listed", "stored");
     await encryptAfterBadRequest(api, "listed", "unstored");
     await api.read("listed/keys/unstored");
-    assert.deepEqual(textsAt(await api.read("listed/keys?list=true"), "data", "keys"), ["stored"]);
+    assert.deepEqual(
+      textsAt(await api.read("listed/keys?list=true"), "data", "keys"),
+      LOSES_NEW_KEYS ? ["stored"] : ["stored", "unstored"],
+    );
     await api.write("listed/config/keys", { disable_upsert: true });
     await api.send("POST", "listed/encrypt/another", { plaintext: "%" });
     assert.equal(await api.status("GET", "listed/keys/another"), 404);
@@ -112,7 +121,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     before(async () => {
       for (const remedy of ["none", ...REMEDIES])
         encrypted.set(remedy, [
-          await encryptAfterBadRequest(raft.api, "transit", `key-${remedy}`),
+          await encryptOnlyInMemory(raft.api, "transit", `key-${remedy}`),
           await encryptAfterLostRotation(raft.api, "transit", `version-${remedy}`),
         ]);
       for (const remedy of REMEDIES)
@@ -160,29 +169,36 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
       const statuses = await Promise.all(mounts.map((mount) => one.api.status("GET", `${mount}/data/small`)));
       return mounts.filter((_, index) => statuses[index] !== 200);
     });
-    assert.deepEqual(lost, { file: [], raft: ["unused"], cured: ["unused"] });
+    assert.deepEqual(lost, {
+      source: HAS_FILE_STORAGE ? [] : ["unused"],
+      raft: ["unused"],
+      cured: ["unused"],
+    });
   });
 
   it("Raft refuses an entry above 1 MiB by default, and the program's max_entry_size lets the largest entry double", async () => {
     const statuses = await compare(({ api }) =>
       api.status("POST", "kv/data/large", secretOf(2 * LARGEST_BYTES)),
     );
-    assert.deepEqual(statuses, { file: 200, raft: 500, cured: 200 });
+    assert.deepEqual(statuses, { source: HAS_FILE_STORAGE ? 200 : 500, raft: 500, cured: 200 });
   });
 
-  it("requests that wait for an unresponsive database block KV v2 and transit on Raft, while sys/health still answers 200", async () => {
+  it("requests that wait for an unresponsive database block KV v2, and before 2.7 also transit, on Raft, while sys/health still answers 200", async () => {
     const useOtherMounts = (api: ApiClient): Promise<number[]> =>
       Promise.all([
         api.status("GET", "kv/data/small"),
         api.status("POST", "transit/encrypt/busy", PLAINTEXT),
       ]);
-    for (const { api } of [file, raft]) await encrypt(api, "transit", "busy");
-    await withSilentDatabase(file.api, async () =>
-      assert.deepEqual(await useOtherMounts(file.api), [200, 200]),
-    );
+    for (const { api } of [source, raft]) await encrypt(api, "transit", "busy");
+    if (HAS_FILE_STORAGE)
+      await withSilentDatabase(source.api, async () =>
+        assert.deepEqual(await useOtherMounts(source.api), [200, 200]),
+      );
+    // Since 2.7, an encryption with an existing key needs no transaction.
+    const blocked = [NO_ANSWER, isBaoSince("2.7") ? 200 : NO_ANSWER];
     await withSilentDatabase(raft.api, async () => {
-      await waitFor("both mounts to hang", async () =>
-        (await useOtherMounts(raft.api.within(3))).every((status) => status === NO_ANSWER),
+      await waitFor("the requests to hang", async () =>
+        isDeepStrictEqual(await useOtherMounts(raft.api.within(3)), blocked),
       );
       await raft.api.read("sys/health");
     });
@@ -191,16 +207,16 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
 
   it("a standby answers sys/health with 429, unless the request has standbyok", async () => {
     const standby = raft.clientOf(raft.standbys[0]!);
-    assert.equal(await file.api.status("GET", "sys/health"), 200);
+    assert.equal(await source.api.status("GET", "sys/health"), 200);
     assert.equal(await standby.status("GET", "sys/health"), 429);
     assert.equal(await standby.status("GET", "sys/health?standbyok=true"), 200);
   });
 
   it("a standby leaves out the CORS headers of the paths that it answers itself", async () => {
     const origin = "https://portal.example";
-    for (const { api } of [file, raft]) await api.write("sys/config/cors", { allowed_origins: origin });
+    for (const { api } of [source, raft]) await api.write("sys/config/cors", { allowed_origins: origin });
     for (const path of ["sys/seal-status", "sys/health", "sys/leader"]) {
-      const allowed = [file.api, raft.clientOf(raft.leader), raft.clientOf(raft.standbys[0]!)].map(
+      const allowed = [source.api, raft.clientOf(raft.leader), raft.clientOf(raft.standbys[0]!)].map(
         async (api) =>
           (await api.with({ headers: { origin } }).send("GET", path)).headers?.[
             "access-control-allow-origin"
@@ -222,14 +238,18 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     );
   });
 
-  it("a request that a standby forwards ignores the listener's max_request_json_strings in versions after 2.4", async () => {
+  it("a request that a standby forwards ignores the listener's max_request_json_strings from 2.5 on, until 2.6.6 and 2.7.3", async () => {
     const batch = { batch_input: Array.from({ length: 1100 }, () => PLAINTEXT) };
-    for (const { api } of [file, raft]) await api.write("transit/encrypt/batch", batch);
+    for (const { api } of [source, raft]) await api.write("transit/encrypt/batch", batch);
     const forwarded = await raft.clientOf(raft.standbys[0]!).send("POST", "transit/encrypt/batch", batch);
-    assert.equal(forwarded.status === 200, await isVersion24(), textsAt(forwarded.body, "errors").join());
+    assert.equal(
+      forwarded.status === 200,
+      FORWARDS_SETTINGS || !isBaoSince("2.5"),
+      textsAt(forwarded.body, "errors").join(),
+    );
   });
 
-  it("a request that a standby forwards loses the client certificate's header, which version 2.4 does not read at all", async () => {
+  it("a request that a standby forwards loses the client certificate's header until 2.6.6 and 2.7.3, and version 2.4 does not read it at all", async () => {
     const logIn = async ({ api }: Installation, clients: ApiClient[]): Promise<boolean[]> => {
       await api.mount("pki", "pki");
       const issued = await api.write("pki/root/generate/internal", { common_name: "app", key_type: "ec" });
@@ -241,9 +261,12 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
         clients.map(async (one) => (await one.with({ headers }).status("POST", "auth/cert/login")) === 200),
       );
     };
-    const readsHeader = !(await isVersion24());
-    assert.deepEqual(await logIn(file, [file.api]), [readsHeader]);
-    assert.deepEqual(await logIn(raft, [raft.api, raft.clientOf(raft.standbys[0]!)]), [readsHeader, false]);
+    const readsHeader = isBaoSince("2.5");
+    assert.deepEqual(await logIn(source, [source.api]), [readsHeader]);
+    assert.deepEqual(await logIn(raft, [raft.api, raft.clientOf(raft.standbys[0]!)]), [
+      readsHeader,
+      FORWARDS_SETTINGS,
+    ]);
   });
 
   it("the OIDC issuer changes with the leader on Raft, unless it is configured", async () => {
@@ -255,7 +278,7 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
       await one.changeLeader();
       return former === (await readIssuer());
     });
-    assert.deepEqual(isStable, { file: true, raft: false, cured: true });
+    assert.deepEqual(isStable, { source: true, raft: false, cured: true });
   });
 
   describe("requests that leave a server unusable, and therefore come last", () => {
@@ -276,8 +299,8 @@ describe("the same requests on file storage and on Raft, with the real OpenBao",
     });
 
     it("sys/seal cannot seal all three Raft servers, but stopping them does, and loses no write", async () => {
-      await file.api.write("sys/seal");
-      assert.equal(await file.api.status("GET", "kv/data/small"), 503);
+      await source.api.write("sys/seal");
+      assert.equal(await source.api.status("GET", "kv/data/small"), 503);
 
       assert.equal(await raft.clientOf(raft.standbys[0]!).status("POST", "sys/seal"), 500);
       const others = raft.standbys;

@@ -6,17 +6,18 @@ import { raftConfig } from "../../../components/openbao/config/raftConfig";
 import { podHost, type RaftTuning } from "../../../components/openbao/config/retryJoin";
 import { raftPeers, sealStatus, unseal } from "../../../components/openbao/openBaoStatus";
 import { afterTests } from "../../support/cleanUp";
-import { baoBinary, initialised, RealBao, type Keys } from "../../support/realServer/realBao";
+import { baoBinary, ensureBao, HAS_FILE_STORAGE } from "../../support/realServer/baoBinary";
+import { initialised, RealBao, type Keys } from "../../support/realServer/realBao";
 import { tempFolder } from "../../support/tempFolder";
 import { ApiClient, waitFor } from "./apiClient";
 
-/** Lines that are added to the config on file storage. */
+/** Lines that are added to the source server's config. */
 interface Settings {
   readonly top?: string;
   readonly listener?: string;
 }
 
-const fileConfig = ({ top = "", listener = "" }: Settings): string => `
+const sourceConfig = ({ top = "", listener = "" }: Settings): string => `
 listener "tcp" {
   address = "[::]:8200"
   cluster_address = "[::]:8201"
@@ -39,7 +40,10 @@ const NODE_SETTINGS = `
 `;
 const RELEASE = { release: "openbao", namespace: "openbao", replicas: 3 };
 
-/** A real OpenBao on loopback: one server on file storage, and three servers on Raft after `migrate`. */
+/**
+ * A real OpenBao on loopback: one server on file storage, and three servers on Raft after `migrate`. With OpenBao 2.7,
+ * the one server is on Raft already.
+ */
 export class Installation {
   readonly servers: RealBao[] = [];
   /** The server that was active at the last call of `findLeader`. */
@@ -48,7 +52,7 @@ export class Installation {
   private config: string;
 
   constructor(settings: Settings = {}) {
-    this.config = fileConfig(settings);
+    this.config = sourceConfig(settings);
   }
 
   /** A client of the leader, with the root token. */
@@ -65,6 +69,7 @@ export class Installation {
   }
 
   async install(): Promise<void> {
+    await ensureBao();
     this.leader = this.addServer();
     await this.start(this.leader);
     this.keys = await initialised(this.leader);
@@ -76,7 +81,7 @@ export class Installation {
    */
   async migrate(tuning: RaftTuning = {}): Promise<void> {
     await this.stop();
-    await copyToRaft(this.leader);
+    if (HAS_FILE_STORAGE) await copyToRaft(this.leader);
     this.config = raftConfig(this.config, { ...RELEASE, ...tuning }) as string;
     while (this.servers.length < RELEASE.replicas) await this.addServer().choosePorts();
     await this.revive([this.leader]);
@@ -148,6 +153,7 @@ export class Installation {
   private start(server: RealBao): Promise<void> {
     let config = this.config
       .replace('service_registration "kubernetes" {}', "")
+      .replace('storage "file"', (stanza) => (HAS_FILE_STORAGE ? stanza : 'storage "raft"'))
       .replace('storage "raft" {', (opening) => opening + NODE_SETTINGS)
       .replace("[::]:8200", "127.0.0.1:PORT")
       .replace("[::]:8201", "127.0.0.1:CLUSTER_PORT");

@@ -1,14 +1,17 @@
 // The differences of docs/raft-differences.md that depend on timing, or take minutes. Each test prints what it has
-// counted. BAO=PATH tests another binary.
+// counted. The variable BAO selects another OpenBao.
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { textAt } from "../../../components/cluster/fields";
 import { afterTests } from "../../support/cleanUp";
+import { needsFileStorage } from "../../support/realServer/baoBinary";
 import { FakePostgres } from "../fakePostgres";
 import { atOnce, inTurn, NO_ANSWER, secretOf, waitFor, type ApiClient } from "./apiClient";
 import { Installation } from "./installation";
 import { canDecrypt, encrypt, rotateTwice } from "./transitKeys";
+
+const { describe } = needsFileStorage();
 
 /** Runs `fails` in batches of ten until it has returned true, or the limit is reached. Returns how often it did. */
 async function countFailures(

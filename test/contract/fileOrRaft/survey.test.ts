@@ -1,5 +1,6 @@
 // Compares everything that OpenBao's OpenAPI document lists as readable: on file storage, after the Jobs'
-// copy to Raft, and after their rollback. BAO=PATH tests another binary.
+// copy to Raft, and after their rollback. The variable BAO selects another OpenBao. Version 2.7 has no file
+// storage, so its server is on Raft from the start, and restarts take the place of the copy and the rollback.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,6 +11,8 @@ import { openEntries, type OpenedEntries } from "../../../components/openbao/sto
 import { outsideOwnPlaces } from "../../../components/openbao/storageEntries/ownPlaces";
 import { unfitKeys } from "../../../components/openbao/fileStorageNames";
 import { differenceNames } from "../../../components/openbao/inventory/compareInventory";
+import { HAS_FILE_STORAGE, isBaoSince, needsFileStorage } from "../../support/realServer/baoBinary";
+import { HAS_DIRECTORIES } from "./survey/fillEngines";
 import { ISSUER } from "./survey/fillIdentity";
 import { enableEverything, fillStore, NAMESPACES, startServices } from "./survey/fillStore";
 import { isIn, NOT_IN_INVENTORY, NOT_READ } from "./survey/pathTables";
@@ -78,7 +81,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     await fillStore(server, services, 1);
     deltaCrl.file = await readDeltaCrlAround(() => server.restart());
     onFile = await read();
-    await server.moveToRaft();
+    await (HAS_FILE_STORAGE ? server.moveToRaft() : server.restart());
     onRaft = await read(onFile);
     unreadableOnRaft = await unreadableKeys(server);
     proof = await openEntries(server.bao, token, { isLeftOut: () => false });
@@ -87,7 +90,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     deltaCrl.raft = await readDeltaCrlAround(() => server.restart());
     rewritten = await read();
     keysOnRaft = await raftKeys(server);
-    await server.moveBack();
+    await (HAS_FILE_STORAGE ? server.moveBack() : server.restart());
     back = await read(rewritten);
   });
   after(() => server.stop());
@@ -134,59 +137,58 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
     );
   });
 
-  it("finds that the copy to Raft loses only the issuer of identity tokens", () => {
-    assert.deepEqual(differences(onFile, onRaft), ISSUER_REQUESTS);
-    assert.deepEqual(
-      [issuers(onFile), issuers(onRaft)],
-      [
-        [ISSUER, ISSUER],
-        ["", ""],
-      ],
-    );
-  });
+  needsFileStorage().describe("with the copy and the rollback,", () => {
+    it("finds that the copy to Raft loses only the issuer of identity tokens", () => {
+      assert.deepEqual(differences(onFile, onRaft), ISSUER_REQUESTS);
+      assert.deepEqual(
+        [issuers(onFile), issuers(onRaft)],
+        [
+          [ISSUER, ISSUER],
+          ["", ""],
+        ],
+      );
+    });
 
-  it("finds that the copy to Raft renames no storage entry except that of the OIDC issuer", () => {
-    const isVersion24 = textAt(onRaft.answers.get("GET sys/seal-status"), "content", "version")!.startsWith(
-      "2.4.",
-    );
-    assert.deepEqual(unreadableOnRaft, [
-      // These entries are outside the barrier, or sys/raw refuses to return them.
-      "core/cluster/local/info",
-      "core/hsm/barrier-unseal-keys",
-      "core/keyring",
-      "core/lock",
-      ...(isVersion24 ? ["core/seal-config"] : []),
-      "logical/*/oidc_tokens/config",
-      "namespaces/*/logical/*/oidc_tokens/config",
-      // The UI's headers are also kept outside the barrier, because a sealed server sends them.
-      "sys/uiconfig_plaintext",
-    ]);
-  });
+    it("finds that the copy to Raft renames no storage entry except that of the OIDC issuer", () => {
+      assert.deepEqual(unreadableOnRaft, [
+        // These entries are outside the barrier, or sys/raw refuses to return them.
+        "core/cluster/local/info",
+        "core/hsm/barrier-unseal-keys",
+        "core/keyring",
+        "core/lock",
+        ...(isBaoSince("2.5") ? [] : ["core/seal-config"]),
+        "logical/*/oidc_tokens/config",
+        "namespaces/*/logical/*/oidc_tokens/config",
+        // The UI's headers are also kept outside the barrier, because a sealed server sends them.
+        "sys/uiconfig_plaintext",
+      ]);
+    });
 
-  it("finds that the trial migration's proof reports only the OIDC issuer's entries as unreadable", () => {
-    const isIssuer = (key: string): boolean => key.endsWith("/oidc_tokens/config");
-    assert.deepEqual(proof.unopened.map(isIssuer), [true, true], proof.unopened.join());
-  });
+    it("finds that the trial migration's proof reports only the OIDC issuer's entries as unreadable", () => {
+      const isIssuer = (key: string): boolean => key.endsWith("/oidc_tokens/config");
+      assert.deepEqual(proof.unopened.map(isIssuer), [true, true], proof.unopened.join());
+    });
 
-  it("finds no storage key on Raft that file storage could not hold", () => {
-    assert.ok(keysOnRaft.length > 500, `Raft has only ${keysOnRaft.length} entries.`);
-    assert.deepEqual(unfitKeys(keysOnRaft), []);
-  });
+    it("finds no storage key on Raft that file storage could not hold", () => {
+      assert.ok(keysOnRaft.length > 500, `Raft has only ${keysOnRaft.length} entries.`);
+      assert.deepEqual(unfitKeys(keysOnRaft), []);
+    });
 
-  it("finds no storage key outside the places that the Jobs know as OpenBao's own, apart from workflows/", () => {
-    const outside = keysOnRaft.filter(outsideOwnPlaces([])).filter((key) => !key.startsWith("workflows/"));
-    assert.deepEqual(outside, []);
-  });
+    it("finds no storage key outside the places that the Jobs know as OpenBao's own, apart from workflows/", () => {
+      const outside = keysOnRaft.filter(outsideOwnPlaces([])).filter((key) => !key.startsWith("workflows/"));
+      assert.deepEqual(outside, []);
+    });
 
-  it("finds that the rollback keeps everything, and that the OIDC issuer of the old file storage appears again", () => {
-    assert.deepEqual(differences(rewritten, back), ISSUER_REQUESTS);
-    assert.deepEqual(issuers(back), [ISSUER, ISSUER]);
-  });
+    it("finds that the rollback keeps everything, and that the OIDC issuer of the old file storage appears again", () => {
+      assert.deepEqual(differences(rewritten, back), ISSUER_REQUESTS);
+      assert.deepEqual(issuers(back), [ISSUER, ISSUER]);
+    });
 
-  // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage treats
-  // both as the same key, and the server's cache hides the loss until the next start.
-  it("finds that a restart loses the delta CRL on file storage but not on Raft, where a CRL rotation brings it back", () => {
-    assert.deepEqual(deltaCrl, { file: [200, 204], rotation: [204, 200], raft: [200, 200] });
+    // The PKI engine deletes "crls//ID-delta" after it has written "crls/ID-delta". Only file storage treats
+    // both as the same key, and the server's cache hides the loss until the next start.
+    it("finds that a restart loses the delta CRL on file storage but not on Raft, where a CRL rotation brings it back", () => {
+      assert.deepEqual(deltaCrl, { file: [200, 204], rotation: [204, 200], raft: [200, 200] });
+    });
   });
 
   describe("finds that the inventory, taken with the documented token,", () => {
@@ -204,6 +206,14 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
         [...new Set(overlooked)].filter((one) => !isIn(NOT_IN_INVENTORY, one)),
         [],
       );
+    });
+
+    it("has the mounts that may use an external key, which OpenBao has since 2.7", () => {
+      const grants = onFile.inventory.entries
+        .map(({ name }) => name)
+        .filter((name) => name.includes("/grants/"));
+      const written = inEachNamespace("sys/external-keys/configs/round1/keys/round1/grants/transit/");
+      assert.deepEqual(grants.sort(), isBaoSince("2.7") ? written : []);
     });
 
     it("can read every item, except RabbitMQ's connection, which the server does not return", () => {
@@ -230,7 +240,7 @@ describe("a survey of every readable API path of the real OpenBao, on file stora
       // Stored inventories have these defaults as items, so they have to stay.
       assert.deepEqual(defaults.sort(), [
         "auth/cert/config",
-        "auth/ldap/config",
+        ...(HAS_DIRECTORIES ? ["auth/ldap/config"] : []),
         "kv-v2/config",
         "pki/config/auto-tidy",
         "pki/config/crl",

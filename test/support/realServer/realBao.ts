@@ -1,21 +1,16 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { openBaoAt, type StreamingOpenBao } from "../../../components/openbao/openBaoClient";
 import { health, sealStatusIfUp, unseal } from "../../../components/openbao/openBaoStatus";
 import { freePort } from "../../../rehearsal/tools/freePort";
-import { toolPath } from "../../../rehearsal/tools/tools";
+import { baoBinary, HAS_FILE_STORAGE } from "./baoBinary";
 
 export interface Keys {
   readonly key: string;
   readonly token: string;
-}
-
-/** Returns the path of `bao`. BAO=PATH selects another release than the one that the rehearsal builds. */
-export function baoBinary(): string {
-  return resolve(process.env["BAO"] ?? toolPath("bao"));
 }
 
 /** A real OpenBao server on loopback, with its storage in a folder. */
@@ -120,6 +115,9 @@ storage "file" {
 }
 api_addr = "http://127.0.0.1:PORT"
 `;
+
+/** The config of a source server: on file storage, or on Raft if the OpenBao under test has no file storage. */
+export const SOURCE_STORAGE = HAS_FILE_STORAGE ? FILE_STORAGE : PLAIN;
 
 /** Initialises the server with one key share, unseals it, and waits until it is active. */
 export async function initialised(server: RealBao): Promise<Keys> {

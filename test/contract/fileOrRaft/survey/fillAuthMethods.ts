@@ -2,10 +2,18 @@
 import { generateKeyPairSync } from "node:crypto";
 import { textAt } from "../../../../components/cluster/fields";
 import type { ApiClient } from "../apiClient";
+import { HAS_DIRECTORIES } from "./fillEngines";
 import { writeAll, type Filling } from "./filling";
 
 /** Each method is enabled at a path that is named after its type. The type `oidc` is another name for `jwt`. */
-const AUTH_METHODS = "approle cert jwt kerberos kubernetes ldap radius userpass".split(" ");
+const AUTH_METHODS = [
+  "approle",
+  "cert",
+  "jwt",
+  "kubernetes",
+  "userpass",
+  ...(HAS_DIRECTORIES ? ["kerberos", "ldap", "radius"] : []),
+];
 
 /** A keytab of version 2 with one key of zeros, for the principal "a" in the realm "R". */
 const KEYTAB = Buffer.from(`050200000025000100015200016100000001000000000100110010${"00".repeat(16)}`, "hex");
@@ -18,7 +26,7 @@ export async function enableAuthMethods(api: ApiClient): Promise<void> {
 /** The PKI engine must have been filled, because its certificate and CRL are used here. */
 export async function fillAuthMethods(filling: Filling): Promise<void> {
   await fillMethodsWithKeys(filling);
-  await fillDirectoryMethods(filling);
+  if (HAS_DIRECTORIES) await fillDirectoryMethods(filling);
   await fillMethodsWithLogins(filling);
 }
 

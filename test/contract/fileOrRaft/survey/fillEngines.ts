@@ -1,14 +1,17 @@
 // Gives every built-in secrets engine settings that differ from its defaults, and items of every kind.
 import { textAt } from "../../../../components/cluster/fields";
+import { isBaoSince } from "../../../support/realServer/baoBinary";
 import type { ApiClient } from "../apiClient";
 import { placeAcmeOrder } from "./acmeOrder";
 import { writeAll, type Filling } from "./filling";
 
 /** Each engine is mounted at a path that is named after its type. */
-const ENGINES = "database kubernetes kv kv-v2 ldap pki rabbitmq ssh totp transit".split(" ");
+const ENGINES = "database kubernetes kv kv-v2 pki rabbitmq ssh totp transit".split(" ");
+/** OpenBao 2.7 no longer includes the LDAP engine, and the auth methods LDAP, Kerberos and RADIUS. */
+export const HAS_DIRECTORIES = !isBaoSince("2.7");
 
 export async function enableEngines(api: ApiClient): Promise<void> {
-  for (const type of ENGINES) await api.mount(type, type);
+  for (const type of [...ENGINES, ...(HAS_DIRECTORIES ? ["ldap"] : [])]) await api.mount(type, type);
 }
 
 export async function fillEngines(filling: Filling): Promise<void> {
@@ -18,6 +21,7 @@ export async function fillEngines(filling: Filling): Promise<void> {
   await fillSshAndTotp(filling);
   await fillDatabase(filling);
   await fillEnginesWithoutService(filling);
+  if (HAS_DIRECTORIES) await fillLdap(filling);
 }
 
 async function fillKv({ api, round, name }: Filling): Promise<void> {
@@ -100,13 +104,9 @@ async function fillDatabase({ api, round, name, databaseUrl }: Filling): Promise
 
 /** These engines accept their settings without the service that they manage. */
 async function fillEnginesWithoutService({ api, round, name, host }: Filling): Promise<void> {
-  const ldif = "dn: cn={{.Username}},dc=test\nchangetype: delete";
   await writeAll(api, {
     "kubernetes/config": { kubernetes_host: `https://${host}/${name}`, disable_local_ca_jwt: true },
     [`kubernetes/roles/${name}`]: { allowed_kubernetes_namespaces: "*", service_account_name: name },
-    "ldap/config": { url: `ldap://${host}`, binddn: `cn=${name}`, bindpass: name, schema: "ad" },
-    [`ldap/role/${name}`]: { creation_ldif: ldif, deletion_ldif: ldif, default_ttl: "10h" },
-    [`ldap/static-role/${name}`]: { username: name, rotation_period: "1000h", skip_import_rotation: true },
     "rabbitmq/config/connection": {
       connection_uri: `http://${host}`,
       username: name,
@@ -115,5 +115,14 @@ async function fillEnginesWithoutService({ api, round, name, host }: Filling): P
     },
     "rabbitmq/config/lease": { ttl: 100 * round, max_ttl: 1000 },
     [`rabbitmq/roles/${name}`]: { tags: name, vhosts: '{"/":{"read":".*"}}' },
+  });
+}
+
+async function fillLdap({ api, name, host }: Filling): Promise<void> {
+  const ldif = "dn: cn={{.Username}},dc=test\nchangetype: delete";
+  await writeAll(api, {
+    "ldap/config": { url: `ldap://${host}`, binddn: `cn=${name}`, bindpass: name, schema: "ad" },
+    [`ldap/role/${name}`]: { creation_ldif: ldif, deletion_ldif: ldif, default_ttl: "10h" },
+    [`ldap/static-role/${name}`]: { username: name, rotation_period: "1000h", skip_import_rotation: true },
   });
 }

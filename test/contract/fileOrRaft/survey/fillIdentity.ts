@@ -8,7 +8,7 @@ export const ISSUER = "https://issuer.test";
 export async function fillIdentity(filling: Filling): Promise<void> {
   const { api, name } = filling;
   const create = async (path: string, body: object) => textAt(await api.write(path, body), "data", "id")!;
-  const accessor = textAt(await api.read("sys/auth/ldap"), "data", "accessor");
+  const accessor = textAt(await api.read("sys/auth/jwt"), "data", "accessor");
   const about = { name, policies: "reader", metadata: { owner: name } };
   const entity = await create("identity/entity", about);
   const external = await create("identity/group", { name: `${name}-external`, type: "external" });
@@ -52,7 +52,7 @@ async function fillMfa({ api, name, host }: Filling, entity: string): Promise<vo
     ids.push(textAt(await api.write(`identity/mfa/method/${type}`, settings), "data", "method_id"));
   await writeAll(api, {
     "identity/mfa/method/totp/admin-generate": { method_id: ids[0], entity_id: entity },
-    // Nobody logs in with RADIUS, so no MFA service is ever asked.
-    [`identity/mfa/login-enforcement/${name}`]: { mfa_method_ids: ids, auth_method_types: "radius" },
+    // Nobody logs in with a certificate, so no MFA service is ever asked.
+    [`identity/mfa/login-enforcement/${name}`]: { mfa_method_ids: ids, auth_method_types: "cert" },
   });
 }

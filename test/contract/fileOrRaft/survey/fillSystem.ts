@@ -1,6 +1,6 @@
 // Writes the policies, quotas and other settings below sys/.
 import { createHash } from "node:crypto";
-import { textAt } from "../../../../components/cluster/fields";
+import { isBaoSince } from "../../../support/realServer/baoBinary";
 import { writeAll, type Filling } from "./filling";
 
 /** The catalog accepts this program, although it is no plugin. It is never mounted. */
@@ -11,8 +11,9 @@ const PASSWORD_POLICY = 'length = 20\nrule "charset" { charset = "abcdef" }';
 const WORKFLOW = 'flow "a" {\n request "b" {\n operation = "read"\n path = "sys/health"\n }\n}';
 
 /** Writes the settings that every namespace has. */
-export async function fillSystem({ api, round, name }: Filling): Promise<void> {
-  const hasWorkflows = !/^2\.[0-5]\./.test(textAt(await api.read("sys/seal-status"), "version")!);
+export async function fillSystem(filling: Filling): Promise<void> {
+  const { api, round, name } = filling;
+  if (isBaoSince("2.7")) await fillExternalKeys(filling);
   for (const path of [name, `folder/${name}`])
     await writeAll(api, {
       [`sys/policies/acl/${path}`]: { policy: ACL_POLICY, ttl: "1000h" },
@@ -20,7 +21,17 @@ export async function fillSystem({ api, round, name }: Filling): Promise<void> {
     });
   // OpenBao 2.6.2 can no longer list its workflows once one is in a folder, so only the second round uses a folder.
   const workflow = round === 1 ? name : `folder/${name}`;
-  if (hasWorkflows) await api.write(`sys/workflows/manage/${workflow}`, { workflow: WORKFLOW });
+  if (isBaoSince("2.6")) await api.write(`sys/workflows/manage/${workflow}`, { workflow: WORKFLOW });
+}
+
+/** Without the verification, OpenBao does not ask the key service. */
+async function fillExternalKeys({ api, name, host }: Filling): Promise<void> {
+  const config = `sys/external-keys/configs/${name}`;
+  await writeAll(api, {
+    [config]: { plugin: "transit", address: `http://${host}`, token: name, verify: false },
+    [`${config}/keys/${name}`]: { name, version: 1, verify: false },
+    [`${config}/keys/${name}/grants/transit`]: {},
+  });
 }
 
 /** Writes the settings that only the root namespace has. */

@@ -19,6 +19,7 @@ export const NOT_READ: Exclusions = {
     /^sys\/(generate-root|rekey\/|rotate\/(root|recovery)\/|remount\/status\/)/,
   "It needs a wrapping token, an irrevocable lease, a namespace with its own seal or a real LDAP server.":
     /^sys\/(wrapping\/lookup|leases|leases\/count|namespaces\/.*\/seal-status)$|^ldap\/library/,
+  "OpenBao 2.7.4 does not find it, and the role itself shows the same setting.": /\/bind-secret-id$/,
   "OpenBao lists it, but no longer serves it.":
     /^sys\/(internal\/counters\/requests|plugins\/catalog\/\{name\})$/,
 };

@@ -10,12 +10,13 @@ import { streamSnapshotToCopy } from "../../../../components/server/rollbackTria
 import { freePort } from "../../../../rehearsal/tools/freePort";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { JobScript } from "../../../support/jobScripts/jobScript";
+import { baoBinary, ensureBao } from "../../../support/realServer/baoBinary";
 import {
-  baoBinary,
   FILE_STORAGE,
   initialised,
   PLAIN,
   RealBao,
+  SOURCE_STORAGE,
   type Keys,
 } from "../../../support/realServer/realBao";
 import { tempFolder } from "../../../support/tempFolder";
@@ -29,7 +30,7 @@ import { PLUGIN } from "./fillSystem";
  */
 export class SurveyedServer extends RealBao {
   keys!: Keys;
-  private storage = FILE_STORAGE;
+  private storage = SOURCE_STORAGE;
   private readonly plugins = join(this.folder, "plugins");
 
   constructor() {
@@ -44,6 +45,7 @@ export class SurveyedServer extends RealBao {
   }
 
   async install(): Promise<void> {
+    await ensureBao();
     await this.start(this.config());
     this.keys = await initialised(this);
   }
