@@ -157,7 +157,7 @@ async function rehearse(
 async function migrateSource(prepared: Prepared, controllers: readonly ControllerName[]): Promise<number> {
   const { options, parts, like, kube, runDir } = prepared;
   await removeSource({ kube });
-  const { storage, seal, hook, delivery, elsewhere, around, tls, randomIds, names, probe } = options;
+  const { storage, mode, seal, hook, delivery, elsewhere, around, tls, randomIds, names, probe } = options;
   const given = {
     openbao: parts.openbao.version,
     chart: parts.chart.version,
@@ -165,7 +165,7 @@ async function migrateSource(prepared: Prepared, controllers: readonly Controlle
     ...(parts.values !== undefined && { values: parts.values }),
   };
   const place = { names, delivery, elsewhere, around };
-  const variant: SourceVariant = { storage, seal, hook, probe, ...place, tls, randomIds, ...given };
+  const variant: SourceVariant = { storage, mode, seal, hook, probe, ...place, tls, randomIds, ...given };
   const checkout = checkoutIn(runDir);
   await makePlatformCheckout(checkout, variant, "prod and local");
   const flux = options.flux

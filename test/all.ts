@@ -11,8 +11,12 @@ const REMOVAL_MS = 90_000;
 
 const QUICK_PARTS = [UNIT_TESTS, ...staticChecks("all")];
 
-async function setUp(): Promise<void> {
+async function setUp(parts: readonly Part[]): Promise<void> {
   await ensureTools(console.log);
+  await ensureTools(
+    console.log,
+    parts.flatMap(({ builds }) => builds ?? []),
+  );
   await up(console.log);
 }
 
@@ -30,7 +34,8 @@ async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boo
     process.exit(1);
   }
   await runQuickParts(QUICK_PARTS.filter(isWanted));
-  if (needsCluster && !(await runHere("the tools and the cluster", setUp))) return;
+  if (needsCluster && !(await runHere("the tools and the cluster", () => setUp([...beside, ...waiting]))))
+    return;
   const take = (fits: (part: Part) => boolean): Part | undefined => {
     const at = waiting.findIndex(fits);
     return at < 0 ? undefined : waiting.splice(at, 1)[0];

@@ -1,4 +1,6 @@
 // The fixed list of what `npm test` and `npm run check` run. Each part is a process, whose tests are counted by mocha's summary.
+import { TEST_BUILD_VERSION } from "../components/run/evidence/testBuild";
+import { TEST_BUILD_BINARY } from "../rehearsal/tools/toolList";
 import { SCENARIOS } from "./e2e/scenarios";
 import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes";
 
@@ -9,6 +11,8 @@ export interface Part {
   readonly command: readonly string[];
   /** The part can run on a second cluster. */
   readonly isMovable?: boolean;
+  /** The optional tools that are compiled for the part, before the cluster starts. */
+  readonly builds?: readonly string[] | undefined;
 }
 
 /** If this variable is 1, as in CI, a unit test that would be skipped fails. */
@@ -49,6 +53,28 @@ export function staticChecks(files: "all" | "changed"): Part[] {
   }));
 }
 
+/** The contract tests that a source on Raft relies on. Some of them have further tests that need file storage. */
+const RAFT_CONTRACTS = [
+  "documentedToken",
+  "drill",
+  "hardenShares",
+  "irreplaceable",
+  "raftVotes",
+  "rateLimit",
+  "rawEndpoint",
+  "rehearsalSeal",
+  "restore",
+  "revokeRootToken",
+  "sealMigration",
+  "seals",
+  "serverConfig",
+  "serverInUse",
+  "sourceContent",
+  "transitProbe",
+  "fileOrRaft/differences",
+  "fileOrRaft/survey",
+];
+
 /** These parts need no cluster, so they run while the migrations on the cluster are waiting. */
 export const WITHOUT_CLUSTER: readonly Part[] = [
   { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
@@ -58,6 +84,16 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
     command: mocha("test/contract/fileOrRaft/@(differences|survey).test.ts", ...IN_MEMORY),
   },
   { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
+  {
+    name: "contracts-2.7",
+    from: "--all",
+    builds: [TEST_BUILD_BINARY],
+    command: [
+      "env",
+      `BAO=${TEST_BUILD_VERSION}`,
+      ...mocha(`test/contract/{${RAFT_CONTRACTS.join()}}.test.ts`, ...IN_MEMORY),
+    ],
+  },
   { name: "file-or-raft-races", from: "--all", command: mocha("test/contract/fileOrRaft/races.test.ts") },
   {
     name: "dead-ends",
@@ -73,9 +109,10 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
 export const ON_A_CLUSTER: readonly Part[] = [
   { name: "cluster", from: "--cluster", command: mocha("test/e2e/cluster.test.ts") },
   { name: "cluster-contracts", from: "--long", command: mocha("test/e2e/contract/*.test.ts") },
-  ...SCENARIOS.map(({ name, from, downloads }) => ({
+  ...SCENARIOS.map(({ name, from, downloads, builds }) => ({
     name,
     from,
+    builds,
     command: ["env", `${SCENARIO}=${name}`, ...mocha("test/e2e/harness.ts")],
     isMovable: downloads !== true,
   })),

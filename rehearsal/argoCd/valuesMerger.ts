@@ -19,17 +19,16 @@ type Values = Record<string, unknown>;
  */
 const VALUES_BY_STEP: Readonly<Record<string, (kube: KubeClient, replicas: number) => Promise<Values>>> = {
   "ask-raft-values": raftLayer,
+  "raft-values": raftLayer,
   "ask-replicas": async (kube, replicas) => {
     const added = addedServiceValues(currentEntries(await readJournal(kube, SOURCE_NAMESPACE)));
     return merged(await raftLayer(kube), replicasLayer(replicas, added));
   },
   "rollback-ask-values": () => Promise.resolve({}),
+  "rollback-former-values": () => Promise.resolve({}),
 };
 
-/**
- * Reads the Raft values that the migration stored in the cluster. A source server that is already on Raft has
- * no such values.
- */
+/** Reads the Raft values that the migration stored in the cluster. */
 async function raftLayer(kube: KubeClient): Promise<Values> {
   return layerOf(await kube.find(layerPath(SOURCE_NAMESPACE, "raft")));
 }
@@ -39,7 +38,15 @@ async function raftLayer(kube: KubeClient): Promise<Values> {
  * undefined if no step is waiting.
  */
 export function stepWaitingForValues(entries: readonly JournalEntry[]): string | undefined {
-  const last = entries.findLast(isEntryOf(["ask-raft-values", "ask-replicas", "rollback-ask-values"]));
+  const last = entries.findLast(
+    isEntryOf([
+      "ask-raft-values",
+      "raft-values",
+      "ask-replicas",
+      "rollback-ask-values",
+      "rollback-former-values",
+    ]),
+  );
   return last?.beat === "act" && last.observed.asked !== undefined ? last.step : undefined;
 }
 

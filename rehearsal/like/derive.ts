@@ -8,7 +8,7 @@ import { migrationMethod } from "../../components/config/migrationMethod";
 import { tagOf } from "../../components/openbao/imageTag";
 import { field } from "../../components/openbao/config/configBlocks";
 import { configMap } from "../../components/openbao/config/mergedConfig";
-import { listenerTls, sourceStorage } from "../../components/openbao/config/serverConfig";
+import { listenerTls, sourceStorage, storageBlock } from "../../components/openbao/config/serverConfig";
 import { unsealMethodOf } from "../../components/openbao/keys/unsealMethod";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
 import { helmOwnerOf } from "../../components/release/record/helmName";
@@ -67,13 +67,15 @@ export function derive(production: Production, today = new Date().toISOString().
     entries === undefined
       ? undefined
       : Math.min(MOST_KEYS, Math.max(10, Math.round(entries / ENTRIES_PER_KEY)));
+  const chartMode = production.hasActiveService ? "ha" : "standalone";
   const flags = {
     openbao,
     delivery: config.delivery,
     release,
     carry: method,
     storage,
-    "random-ids": storage === "raft" && !statefulSetView(statefulSet).setsNodeId,
+    mode: migrationMethod(config).keepsStore ? chartMode : undefined,
+    "random-ids": storage === "raft" && !hasNamedNode(production),
     replicas: config.replicas,
     tls: listenerTls(serverConfig).enabled,
     probe: pods.probe,
@@ -118,6 +120,11 @@ export function derive(production: Production, today = new Date().toISOString().
       ...NEVER_REHEARSED,
     ],
   };
+}
+
+function hasNamedNode({ statefulSet, serverConfig }: Production): boolean {
+  const configured = field(storageBlock(serverConfig).fields, "node_id");
+  return statefulSetView(statefulSet).setsNodeId || configured !== undefined;
 }
 
 /**

@@ -35,6 +35,8 @@ const COUNT = 'du -a "$1" | grep -c "/_[^/]*$"';
 export interface Production {
   readonly config: MigrationConfig;
   readonly statefulSet: KubeObject;
+  /** Whether the release has the Service for the active server, which the chart renders only in the mode ha. */
+  readonly hasActiveService: boolean;
   /** The merged server config, without the config files that were not read. */
   readonly serverConfig: ServerConfig;
   /** Number of config files that were not read, because they are in a Secret or exist only in the pod. */
@@ -68,6 +70,7 @@ export async function readProduction(
     throw new Error(
       `namespace ${namespace} has no StatefulSet ${release} with a ConfigMap ${release}-config`,
     );
+  const active = await kube.find(`/api/v1/namespaces/${namespace}/services/${release}-active`);
   const { files } = await readAdditionalConfig(withoutSecrets(kube), namespace, statefulSet);
   const serverConfig = mergedConfig([renderedConfig(configMap), ...files.flatMap(({ text }) => text ?? [])]);
   const ifKnown = async <T>(ms: number, read: () => Promise<T>) =>
@@ -83,7 +86,16 @@ export async function readProduction(
     }),
   ]);
   const unreadFiles = files.filter(({ text }) => text === undefined).length;
-  return { config, statefulSet, serverConfig, unreadFiles, seal, entries, chart };
+  return {
+    config,
+    statefulSet,
+    hasActiveService: active !== undefined,
+    serverConfig,
+    unreadFiles,
+    seal,
+    entries,
+    chart,
+  };
 }
 
 function withoutSecrets(kube: KubeReader): KubeReader {

@@ -38,9 +38,12 @@ export function finalServers(options: Ending & { readonly replicas: number }): n
 /** Returns a message for each option that does not work with `--until`. */
 export function untilProblems(options: Ending & OtherOptions): string[] {
   const { until, kill, rollbackMode, like, method, harden, cleanup, flux, endsRolledBack = false } = options;
-  if (endsRolledBack && rollbackMode !== "keep-writes")
+  const { keepsStore, startsEmpty } = REHEARSED_METHODS[method];
+  if (endsRolledBack && rollbackMode !== (keepsStore ? "one-node" : "keep-writes"))
     return [
-      "--until rollback without --way keep-writes: a rehearsal can end only after this rollback mode; add --rollback replicas --way keep-writes",
+      keepsStore
+        ? "--until rollback without --rollback: add --rollback replicas"
+        : "--until rollback without --way keep-writes: a rehearsal can end only after this rollback mode; add --rollback replicas --way keep-writes",
     ];
   const endsEarly = !includesStage(options, "land");
   const given = `--until ${endsRolledBack ? AFTER_ROLLBACK : until}`;
@@ -51,9 +54,9 @@ export function untilProblems(options: Ending & OtherOptions): string[] {
     [endsEarly && cleanup, "--cleanup", "that option needs stage land"],
     [endsEarly && flux, "--flux", "that option needs stage land"],
     [
-      endsEarly && !REHEARSED_METHODS[method].fromFileStorage,
+      endsEarly && (startsEmpty || (keepsStore && !endsRolledBack)),
       `--carry ${method}`,
-      "only --carry migrate can end before stage land",
+      "this method cannot end with a stage before land",
     ],
   ];
   return table

@@ -21,6 +21,7 @@ export function combinationProblems(options: RehearsalOptions): string[] {
 function conflictProblems({
   method,
   storage,
+  mode,
   lost,
   rollback,
   rollbackMode,
@@ -63,14 +64,11 @@ function conflictProblems({
     problems.push(
       "--flux with --history upgraded: the rehearsal does not commit the upgrade to Git, where Flux would read it; leave one of the two out",
     );
-  if (
-    rollbackMode !== undefined &&
-    !(rollbackMode === "one-node" ? ["replicas", "verify"] : ["cutover", "replicas", "verify"]).includes(
-      rollback ?? "",
-    )
-  )
+  // After the cutover, only a source on Raft has something to return to in the mode one-node: its former values.
+  const afterCutover = rollbackMode === "keep-writes" || properties.keepsStore ? ["cutover"] : [];
+  if (rollbackMode !== undefined && ![...afterCutover, "replicas", "verify"].includes(rollback ?? ""))
     problems.push(
-      `--way ${rollbackMode} without a stage that this rollback mode can roll back: add --rollback verify`,
+      `the rollback mode ${rollbackMode} without a stage that it can roll back: use --rollback verify`,
     );
   if (rollbackMode === "keep-writes" && !properties.fromFileStorage)
     problems.push(
@@ -88,6 +86,10 @@ function conflictProblems({
   if (!properties.storages.includes(storage))
     problems.push(
       `--storage ${storage} with --carry ${method}: only --carry reseed can start from either storage; leave --storage out`,
+    );
+  if (mode !== undefined && !properties.keepsStore)
+    problems.push(
+      `--mode ${mode} with --carry ${method}: only --carry none has a choice of mode; leave it out`,
     );
   if (randomIds && storage !== "raft")
     problems.push(`--random-ids with --storage ${storage}: only a source on Raft has node ids; leave it out`);

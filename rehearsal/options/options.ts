@@ -8,6 +8,10 @@ import { PROBES, type SourceNames, TOKENS } from "../objects/names";
 import { type Hardening, type SourceSeal, type Hook } from "./seal";
 
 export const HISTORIES = ["new", "upgraded"] as const;
+/** The chart's modes in which one Raft node can run. */
+export const CHART_MODES = ["ha", "standalone"] as const;
+
+export type ChartMode = (typeof CHART_MODES)[number];
 
 export const MOST_KEYS = 200_000;
 export const RELEASE_NAME = /^[a-z]([-a-z0-9]{0,18}[a-z0-9])?$/;
@@ -58,6 +62,8 @@ export interface RehearsalOptions {
   readonly method: MethodName;
   /** The source server's storage backend. "raft" means a single Raft node. */
   readonly storage: SourceStorageKind;
+  /** The chart's mode of the source server. Only the migration method none has it. */
+  readonly mode?: ChartMode;
   /** Delete the source server's data before the migration begins. */
   readonly lost: boolean;
   /** Number of Raft nodes after the migration. */
@@ -88,7 +94,7 @@ export interface RehearsalOptions {
   readonly rollback?: Stage;
   /** Make a first cutover fail while the server is down, so that `--undo-on-failure` rolls it back. */
   readonly failedCutover: boolean;
-  /** The rollback mode. @default the mode that discards the writes made since the cutover */
+  /** The rollback mode. @default one-node for the method none, and otherwise the mode that discards the writes */
   readonly rollbackMode?: WriteKeepingMode;
   /**
    * Install the source server from a local Git server, with the real source-controller and

@@ -11,7 +11,7 @@ import { parseHardening, ONE_KEY, parseSeal, SEALS, sealText, hookOf, HOOKS } fr
 import { HELP_HINT } from "./usage";
 import { roundTripProblem } from "./roundTrip";
 import { AFTER_ROLLBACK, LAST_STAGES } from "./lastStage";
-import { HISTORIES, MOST_KEYS, RELEASE_NAME, type RehearsalOptions } from "./options";
+import { CHART_MODES, HISTORIES, MOST_KEYS, RELEASE_NAME, type RehearsalOptions } from "./options";
 import { combinationProblems } from "./optionRules";
 
 const BEFORE_LAND: readonly Stage[] = STAGES.slice(0, STAGES.indexOf("land"));
@@ -32,6 +32,7 @@ export const FLAGS = {
   "round-trip": { type: "string", default: "0" },
   carry: { type: "string", default: "migrate" },
   storage: { type: "string" },
+  mode: { type: "string" },
   lost: { type: "boolean", default: false },
   replicas: { type: "string", default: "3" },
   seal: { type: "string", default: sealText(ONE_KEY) },
@@ -78,6 +79,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     way,
     failures,
     until,
+    mode,
     "round-trip": roundTrip,
     ...more
   } = others;
@@ -85,6 +87,7 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
   // An invalid value is replaced by its default only so that parsing can continue. The function throws at the
   // end.
   const method = oneOf("carry", values.carry, METHOD_NAMES) ?? "migrate";
+  const { keepsStore, startsEmpty } = REHEARSED_METHODS[method];
   const opening = {
     seal: parseSeal(seal) ?? ONE_KEY,
     ...(hook !== undefined && { hook: oneOf("hook", hook, HOOKS) ?? "once" }),
@@ -113,11 +116,10 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
     storage:
       (storage !== undefined && oneOf("storage", storage, ["file", "raft"])) ||
       REHEARSED_METHODS[method].storages[0],
+    ...((keepsStore || mode !== undefined) && { mode: oneOf("mode", mode ?? "ha", CHART_MODES) ?? "ha" }),
     delivery: oneOf("delivery", delivery, DELIVERIES) ?? "flux",
     names: namesOf(release),
-    probe:
-      oneOf("probe", probe ?? (REHEARSED_METHODS[method].fromFileStorage ? "exec" : "http"), PROBES) ??
-      "exec",
+    probe: oneOf("probe", probe ?? (startsEmpty ? "http" : "exec"), PROBES) ?? "exec",
     failures: failuresOf(failures, problems),
     ...(harden !== undefined && { harden: parseHardening(harden) }),
     ...(rollbackStage === "harden"
@@ -125,6 +127,9 @@ export function parseOptions(args: readonly string[]): RehearsalOptions {
       : rollbackStage !== undefined && { rollback: rollbackStage }),
     ...(until !== undefined &&
       endingOf(oneOf("until", until, [...LAST_STAGES, AFTER_ROLLBACK]), rollbackStage)),
+    ...(keepsStore &&
+      rollback !== undefined &&
+      rollback !== "harden" && { rollbackMode: "one-node" as const }),
     ...(way !== undefined && { rollbackMode: oneOf("way", way, WRITE_KEEPING_MODES) ?? "keep-writes" }),
   };
   if (!/^\d+$/.test(keys) || read.keys < 10 || read.keys > MOST_KEYS)

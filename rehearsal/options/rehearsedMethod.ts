@@ -49,6 +49,6 @@ export const REHEARSED_METHODS: Readonly<Record<MethodName, RehearsedMethod>> = 
     ...MIGRATION_METHODS.none,
     startsFrom: "one Raft node",
     storages: ["raft"],
-    killedIn: { backup: "snapshot", cutover: "inventory-cutover" },
+    killedIn: { backup: "snapshot", cutover: "raft-values" },
   },
 };

@@ -22,8 +22,10 @@ export const USAGE = `npm run rehearse -- [options]
   --carry PATH    the migration method: migrate (default), restore, restore-file (from an existing snapshot file), reseed or
                   none; all except migrate start from a source on Raft
   --storage file  with --carry reseed: the source is on file storage
+  --mode M        with --carry none: the chart's mode of the one Raft node, ha (default; with the chart's default config,
+                  unless the seal or TLS needs another) or standalone
   --lost          with --carry restore-file: delete the source's data before the migration begins
-  --random-ids    the source on Raft has random node ids, the chart's default (server.ha.raft.setNodeId: false)
+  --random-ids    the source on Raft has a generated node id, as by the chart's default, instead of a named one
   --seal SEAL     how the source is unsealed: shamir:5/3 (5 key shares in its Secret, 3 are needed; default shamir:1/1),
                   people:5/3 (no Secret has the shares: simulated key holders enter them), file:5/3 (only the
                   file of the config key keyFile has them), static or transit
@@ -36,8 +38,8 @@ export const USAGE = `npm run rehearse -- [options]
                   the real one if micromamba is on PATH; or external, for another tool that applies the Helm values
                   when the program asks for it
   --release NAME  with --delivery helm: the name of the Helm release (default openbao); "bao" has the StatefulSet bao-openbao
-  --probe P       the readiness probe: exec, as in the chart (default with --carry migrate); or http, which reports
-                  a sealed server as ready (default otherwise)
+  --probe P       the readiness probe: exec, as in the chart (default with --carry migrate or none); or http, which
+                  reports a sealed server as ready (default otherwise)
   --failures F    what happens to one server after stage land, while a client uses each Service: all, none, or a list of
                   sealed-follower, drained-node, killed-leader, frozen-leader and lost-node, separated by commas (default
                   sealed-follower,killed-leader); a node is drained or lost only on the cluster that the rehearsal builds
@@ -46,10 +48,11 @@ export const USAGE = `npm run rehearse -- [options]
                   only on the cluster that the rehearsal builds
   --until S       end after stage S (cutover, replicas, verify or land), and save time by running several stages in one
                   plain pulumi up (default: one stage command with its preview for each stage, up to land); with --way
-                  keep-writes, S can be rollback: end on file storage, and do not migrate again
+                  keep-writes or --carry none, S can be rollback: end with the source server, and do not migrate again
   --kill          kill the run once in each stage and start it again
   --rollback S    migrate up to stage S (before land), roll back, and migrate again to the end; or, with --harden,
-                  S is harden: begin that stage, roll it back before its point of no return, and run it again
+                  S is harden: begin that stage, roll it back before its point of no return, and run it again;
+                  with --carry none, the rollback must keep every write, and bring back the node's former values
   --way W         with --rollback: the rollback mode, keep-writes or one-node; both keep every write. --kill then kills
                   the run in each step of the rollback, and nowhere else
   --failed-cutover  first run a cutover with --undo-on-failure, make it fail while the server is down, and check the

@@ -164,6 +164,7 @@ export async function runStages(
       for (const step of rollbackStepIds(
         rollbackHooks.rollbackMode,
         how.rollback === "cutover" ? 1 : (how.replicas ?? 3),
+        how.method,
       ))
         await killOnce(stack, kube, name, step, log);
     // Merge the Git branch before killing Pulumi. A run that waits for the merge never starts to resume Flux
@@ -218,8 +219,12 @@ export async function runStages(
 /**
  * Returns the ids of the steps of this rollback mode, without the optional steps that only some sources need.
  */
-function rollbackStepIds(rollbackMode: WriteKeepingMode, replicas: number): string[] {
-  return planSteps(replicas)
+function rollbackStepIds(
+  rollbackMode: WriteKeepingMode,
+  replicas: number,
+  method: RehearsalOptions["method"],
+): string[] {
+  return planSteps(replicas, REHEARSED_METHODS[method])
     .filter(
       ({ stage, rollbackModes, needs }) =>
         stage === "rollback" && rollbackModes?.includes(rollbackMode) !== false && needs === undefined,

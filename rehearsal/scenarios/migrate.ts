@@ -116,8 +116,9 @@ async function migrateUnderLoad(run: Rehearsal): Promise<{
     await rollbackHooks?.prepare();
     const rolledBack = async () => {
       undoClaims.push(...(await checkUserFiles(run, "after the rollback")));
-      // After a rollback to one node, the migration is still under way, and automatic sync stays off.
-      if (review instanceof ArgoCdReview && options.rollbackMode !== "one-node") await review.rolledBack();
+      // After a rollback to a node that was not the source, the migration is still under way, and automatic sync stays off.
+      const isAsBefore = options.rollbackMode !== "one-node" || REHEARSED_METHODS[options.method].keepsStore;
+      if (review instanceof ArgoCdReview && isAsBefore) await review.rolledBack();
     };
     if (options.failedCutover) {
       const before = await runStages(stack, kube, { ...options, kill: false, until: "backup" }, log);

@@ -6,6 +6,7 @@ import type { WriteKeepingMode } from "../../components/config/rollbackMode";
 import type { OpenBao } from "../../components/openbao/openBaoClient";
 import { raftPeers, sealStatus } from "../../components/openbao/openBaoStatus";
 import type { Claim } from "../claims/claim";
+import { formerValuesClaim, readInstalled, type Installed } from "../claims/formerValuesClaim";
 import { ledgerClaims } from "../claims/ledgerClaims";
 import { findActiveServer, withServers } from "../cluster/servers";
 import { readLoadLog } from "../load/clientLoad";
@@ -14,6 +15,7 @@ import { verifyAcknowledged } from "../load/verifyAcknowledged";
 import { spellCount } from "../objects/names";
 import { SOURCE_NAMESPACE } from "../objects/namespaces";
 import { finalServers } from "../options/lastStage";
+import { REHEARSED_METHODS } from "../options/rehearsedMethod";
 import { failureReason } from "../pulumi/errorLines";
 import type { RollbackHooks } from "../pulumi/runStages";
 import { baoSession, type BaoSession } from "../source/baoSession";
@@ -33,6 +35,8 @@ const VALUE = { word: "kept" };
 export class KeepingRollback implements RollbackHooks {
   readonly claims: Claim[] = [];
   private beganMs = 0;
+  /** Only a source that is one Raft node gets its former values back in the rollback mode one-node. */
+  private former: Installed | undefined;
 
   /** @param loadFile the log file of the client load, which keeps writing during the rollback */
   constructor(
@@ -43,6 +47,8 @@ export class KeepingRollback implements RollbackHooks {
 
   /** Creates the test data that must exist before the migration. */
   async prepare(): Promise<void> {
+    const { kube, options } = this.run;
+    if (REHEARSED_METHODS[options.method].keepsStore) this.former = await readInstalled(kube, options);
     await this.asRoot(1, async (root) => {
       await root.call("POST", `sys/mounts/${OLD}`, { type: "kv" });
       if (this.rollbackMode === "keep-writes") await root.call("PUT", DELETED, VALUE);
@@ -99,6 +105,8 @@ export class KeepingRollback implements RollbackHooks {
         await changesClaim(root, "after the rollback"),
       );
     });
+    if (this.former !== undefined)
+      this.claims.push(formerValuesClaim(this.former, await readInstalled(this.run.kube, this.run.options)));
   }
 
   /** Checks that the administrator's changes also survived the second migration. */

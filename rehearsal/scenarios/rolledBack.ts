@@ -26,7 +26,7 @@ interface RolledBack {
   readonly claims: readonly Claim[];
 }
 
-/** Checks the server on file storage, and builds the report of a rehearsal that ends with its rollback. */
+/** Checks the source server, and builds the report of a rehearsal that ends with its rollback. */
 export async function rolledBackReport(
   run: Rehearsal,
   { stages, noChange, load, claims: ofRollback }: RolledBack,

@@ -206,10 +206,11 @@ export async function removeSource(options: { readonly kube?: KubeClient } = {})
 }
 
 function describeVariant(variant: SourceOptions): string[] {
-  const { storage, seal, hook, token, elsewhere, around, tls, smallVolumes, randomIds } = variant;
+  const { storage, mode, seal, hook, token, elsewhere, around, tls, smallVolumes, randomIds } = variant;
   const { openbao, chart, values, probe, names = PLATFORM_NAMES } = variant;
   return [
     ...(storage === "raft" ? ["on Raft"] : []),
+    ...(mode === undefined ? [] : [`mode ${mode}`]),
     ...(seal === undefined ? [] : [`seal ${sealText(seal)}`]),
     ...(hook === undefined ? [] : [`hook ${hook}`]),
     ...(token === "root" ? ["a root token"] : []),

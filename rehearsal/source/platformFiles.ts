@@ -7,7 +7,9 @@ import type { KubeObject } from "../../components/cluster/kubeObject";
 import { SMALL_STORAGE_CLASS } from "../cluster/layout";
 import { PLATFORM_NAMES, type PROBES, type SourceNames } from "../objects/names";
 import { CHART_AROUND } from "./sourceChart";
-import type { UnsealSetup } from "../options/seal";
+import type { ChartMode } from "../options/options";
+import { isAutoUnseal, ONE_KEY, type UnsealSetup } from "../options/seal";
+import { onOneRaftNode } from "./oneRaftNode";
 import { withSeal } from "./sealValues";
 import { TLS_CA_FILE } from "../cluster/servers";
 import { withTls } from "./sourceTls";
@@ -72,6 +74,11 @@ export interface SourceVariant extends UnsealSetup {
   readonly probe?: (typeof PROBES)[number];
   /** @default "file" */
   readonly storage?: SourceStorageKind;
+  /**
+   * The chart's mode of a source server on Raft that has only the values of a single node. Without it, such a server
+   * has the values that a migration from file storage leaves.
+   */
+  readonly mode?: ChartMode | undefined;
   /** The tool that applies the chart. @default "flux" */
   readonly delivery?: ReleaseName["delivery"];
   /** Whether the HelmRelease is in Flux's own namespace instead of OpenBao's. @default false */
@@ -84,11 +91,7 @@ export interface SourceVariant extends UnsealSetup {
    * Whether the server's volumes are small separate file systems that a fault test can fill. @default false
    */
   readonly smallVolumes?: boolean;
-  /**
-   * Whether a source server on Raft keeps the chart's defaults: random node IDs, and no `server.standalone`
-   * values.
-   * @default false
-   */
+  /** Whether a source server on Raft has a generated node id, as by the chart's default. @default false */
   readonly randomIds?: boolean;
   /**
    * The OpenBao version. The default is OPENBAO_VERSION, which the rehearsal's sample GitOps repository
@@ -113,7 +116,10 @@ export interface SourceVariant extends UnsealSetup {
 }
 
 /** Returns the namespace and name of the source server's HelmRelease. */
-export function sourceRelease({ elsewhere, around }: SourceVariant): HelmReleaseRef {
+export function sourceRelease({
+  elsewhere,
+  around,
+}: Pick<SourceVariant, "elsewhere" | "around">): HelmReleaseRef {
   const place =
     elsewhere === true
       ? { namespace: "flux-system", name: "secrets-store" }
@@ -126,32 +132,38 @@ export function sourceRelease({ elsewhere, around }: SourceVariant): HelmRelease
  * comes from the Flux variable `openbao_replicas`.
  */
 export function releaseText(text: string, variant: SourceVariant): string {
-  const { storage, tls, smallVolumes, randomIds, openbao, chart, values, names = PLATFORM_NAMES } = variant;
+  const { storage, tls, smallVolumes, openbao, chart, values, names = PLATFORM_NAMES } = variant;
   const opened = withSeal(withPods(text, variant), variant);
   const placed = tls === true ? withTls(opened, names, "openbao") : opened;
-  const raft =
-    storage === "raft"
-      ? helmReleaseEdit(placed, {
-          file: HELM_RELEASE_FILE,
-          release: names.statefulSet,
-          namespace: "openbao",
-          ref: sourceRelease({}),
-          replicas: 3,
-          replicasVariable: "openbao_replicas",
-          ...(tls === true && { leaderCaCertFile: TLS_CA_FILE }),
-        })
-      : placed;
-  const document = parseDocument(raft);
+  const document = parseDocument(storage === "raft" ? onRaft(placed, variant) : placed);
   const server = ["spec", "values", "server"];
   for (const volume of smallVolumes === true ? ["dataStorage", "auditStorage"] : [])
     document.setIn([...server, volume, "storageClass"], SMALL_STORAGE_CLASS);
-  if (randomIds === true)
-    for (const path of [["standalone"], ["ha", "raft", "setNodeId"]]) document.deleteIn([...server, ...path]);
   if (variant.elsewhere === true) moveToFluxNamespace(document, variant);
   if (openbao !== undefined) document.setIn([...server, "image", "tag"], openbao);
   if (chart !== undefined) document.setIn(["spec", "chart", "spec", "version"], chart);
   if (values !== undefined) mergeValuesAt(document, ["spec", "values"], values);
   if (variant.around === true) useUmbrellaChart(document);
+  return document.toString({ lineWidth: 0 });
+}
+
+function onRaft(text: string, variant: SourceVariant): string {
+  const { mode, tls = false, like, randomIds = false, seal = ONE_KEY, names = PLATFORM_NAMES } = variant;
+  const needsOwnConfig = tls || like !== undefined || isAutoUnseal(seal);
+  if (mode !== undefined) return onOneRaftNode(text, { mode, randomIds, needsOwnConfig });
+  const document = parseDocument(
+    helmReleaseEdit(text, {
+      file: HELM_RELEASE_FILE,
+      release: names.statefulSet,
+      namespace: "openbao",
+      ref: sourceRelease({}),
+      replicas: 3,
+      replicasVariable: "openbao_replicas",
+      ...(tls && { leaderCaCertFile: TLS_CA_FILE }),
+    }),
+  );
+  for (const path of randomIds ? [["standalone"], ["ha", "raft", "setNodeId"]] : [])
+    document.deleteIn(["spec", "values", "server", ...path]);
   return document.toString({ lineWidth: 0 });
 }
 

@@ -2,6 +2,7 @@
 import type { Stage } from "../../components/config/configSchema";
 import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
 import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
+import { TEST_BUILD_BINARY } from "../../rehearsal/tools/toolList";
 import type { Scope } from "../scopes";
 import type { RehearsedRun } from "../support/onCluster/rehearsedRun";
 import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal";
@@ -23,6 +24,8 @@ interface Row {
   readonly until: Stage;
   /** The row installs something, so it cannot run on the second cluster, which has no network. */
   readonly downloads?: true;
+  /** The optional tools that take minutes to compile. They are built before any migration runs, which they would slow down. */
+  readonly builds?: readonly string[];
 }
 
 /** A rehearsal, watched for leaks from outside. Every claim in its report must hold. */
@@ -54,6 +57,8 @@ const IDENTITY = "the client's identity token has stayed valid, and new tokens n
 const USER_FILES = "the user's files on the data volume are in place and unchanged";
 const API_AUDIT = "the leader writes to the audit device that was enabled through the API";
 const KEPT_WRITES = "the rollback (keep-writes) kept every acknowledged write";
+const ONE_NODE_KEPT_WRITES = "the rollback (one-node) kept every acknowledged write";
+const FORMER_VALUES = "after the rollback, the server has its former values";
 const TOO_LONG_NAME =
   "an entry whose name is too long for file storage is refused before any server stops, and is reported by its id only";
 const AFTER_NOT_READY =
@@ -134,6 +139,30 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
       `after the rollback, ${USER_FILES}`,
       "after the rollback, the client is served again",
       "the generated content is all there (checked by the rehearsal itself)",
+      READS,
+      "a second pulumi up changes nothing",
+    ],
+  },
+  {
+    name: "raft-node-2.7",
+    from: "--long",
+    options:
+      "--openbao 2.7.4 --carry none --mode standalone --random-ids --probe exec --seal static --delivery helm --rollback replicas",
+    until: "land",
+    builds: [TEST_BUILD_BINARY],
+    claims: [
+      "three voters and one leader",
+      "every node has the cluster id of the source server",
+      "each server runs the OpenBao version that the rehearsal's evidence names",
+      SAME_SEAL,
+      "the backup is a complete snapshot",
+      "before the rollback, Raft had three voters",
+      ONE_NODE_KEPT_WRITES,
+      FORMER_VALUES,
+      "the generated content is all there (checked by the rehearsal itself)",
+      "every acknowledged write is readable",
+      `after the migration, ${CIPHERTEXTS}`,
+      `after the migration, ${IDENTITY}`,
       READS,
       "a second pulumi up changes nothing",
     ],
@@ -243,12 +272,12 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "none-one-node",
     from: "--all",
-    options: "--carry none --seal static --rollback replicas --way one-node",
+    options: "--carry none --mode ha --probe exec --rollback replicas",
     until: "land",
     claims: [
-      SAME_SEAL,
       "the backup is a complete snapshot",
-      "the rollback (one-node) kept every acknowledged write",
+      ONE_NODE_KEPT_WRITES,
+      FORMER_VALUES,
       `after the migration, ${IDENTITY}`,
     ],
   },

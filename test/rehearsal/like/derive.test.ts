@@ -15,8 +15,8 @@ const TLS = PLAIN_CONFIG.replace("tls_disable = 1", 'tls_cert_file = "/a" tls_ke
 function sourceLike(parts: Parts = {}) {
   const derived = derive(productionOf(parts), "2026-11-24");
   const options = parseOptions([...derived.words, "--like", "prod"]);
-  const { storage, seal, hook, probe, names, tls } = options;
-  const values = valuesOf({ storage, seal, hook, probe, names, tls, like: derived.values });
+  const { storage, mode, seal, hook, probe, names, tls } = options;
+  const values = valuesOf({ storage, mode, seal, hook, probe, names, tls, like: derived.values });
   const server = values["server"] as Record<string, unknown>;
   const config = textAt(server, "ha", "raft", "config") ?? textAt(server, "standalone", "config") ?? "";
   return { derived, options, server, config, listed: derived.notRehearsed.join("\n") };
@@ -212,6 +212,18 @@ describe("the source server that rehearse --like derives from production", () =>
     });
     assert.deepEqual([options.method, options.storage, options.randomIds], ["none", "raft", true]);
     assert.match(config, /storage "raft"[^]*audit "file" "log"/);
+  });
+
+  it("copies the chart's mode of one Raft node, and whether its id is named", () => {
+    const config = { carry: "none", snapshot: { file: "a.snap" } };
+    const shape = (hasActiveService: boolean, setting: string) => {
+      const serverConfig = PLAIN_CONFIG.replace('"file" {', `"raft" {\n${setting}\n`);
+      const { options } = sourceLike({ serverConfig, config, hasActiveService });
+      return [options.mode, options.randomIds];
+    };
+    assert.deepEqual(shape(true, ""), ["ha", true]);
+    assert.deepEqual(shape(false, 'node_id = "first"'), ["standalone", false]);
+    assert.equal(sourceLike({ hasActiveService: true }).options.mode, undefined);
   });
 
   it("is on file storage if production has already migrated from file storage to Raft", () => {

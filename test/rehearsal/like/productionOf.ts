@@ -67,6 +67,7 @@ export function productionOf({
     serverConfig: PLAIN_CONFIG,
     unreadFiles: 0,
     entries: 4000,
+    hasActiveService: false,
     seal: seal === null ? undefined : { ...status, shares: 5, threshold: 3, ...seal },
     ...rest,
   };

@@ -94,6 +94,20 @@ describe("the rehearsal's options", () => {
     assert.deepEqual([server.standalone, Object.keys(server.ha.raft)], [undefined, ["enabled", "config"]]);
   });
 
+  it("accept --mode only with --carry none, whose rollback returns to the one node", () => {
+    const parse = (text: string) => parseOptions(text.split(" "));
+    assert.deepEqual(
+      [parse("--carry none").mode, parse("--carry none --mode standalone").mode],
+      ["ha", "standalone"],
+    );
+    assert.throws(() => parse("--mode ha"), /^Error: --mode ha with --carry migrate/);
+    assert.throws(() => parse("--carry none --mode dev"), /expected one of ha, standalone/);
+    const options = parse("--carry none --rollback cutover --until rollback");
+    assert.deepEqual([options.rollbackMode, stageOrder(options)], ["one-node", ["cutover", "rollback"]]);
+    assert.throws(() => parse("--carry none --rollback backup"), /without a stage that it can roll back/);
+    assert.throws(() => parse("--carry none --until rollback"), /add --rollback replicas$/m);
+  });
+
   it("set the release name with --release, only for delivery helm, and select the chart's default probe with --probe exec", async () => {
     const options = parseOptions(["--delivery", "helm", "--release", "bao", "--probe", "exec"]);
     assert.deepEqual(options.names, { helm: "bao", statefulSet: "bao-openbao" });
