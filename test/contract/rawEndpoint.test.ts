@@ -106,9 +106,9 @@ for (const [storage, config] of Object.entries({ Raft: PLAIN, "file storage": FI
 
     it("gives the unseal key to a root token and to a token with the older policy, as the threat model says", async () => {
       for (const token of [keys.token, older]) {
-        const reply = await server.bao.request("GET", "/v1/sys/raw/core/shamir-kek?encoding=base64", {
-          token,
-        });
+        // Some random keys begin with the byte that marks a compressed entry.
+        const path = "/v1/sys/raw/core/shamir-kek?encoding=base64&compressed=false";
+        const reply = await server.bao.request("GET", path, { token });
         assert.ok(textAt(reply.body, "data", "value") === keys.key);
       }
     });

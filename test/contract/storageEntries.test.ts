@@ -16,7 +16,7 @@ import { readableKeys } from "../../components/openbao/storageEntries/entryNames
 import { openEntries, type OpenOptions } from "../../components/openbao/storageEntries/openEntries";
 import { until } from "../../components/run/until";
 import { freePort } from "../../rehearsal/tools/freePort";
-import { baoBinary, ensureBao, needsFileStorage } from "../support/realServer/baoBinary";
+import { baoBinary, ensureBao, isBaoSince, needsFileStorage } from "../support/realServer/baoBinary";
 import { FILE_STORAGE, initialised, RealBao, type Keys } from "../support/realServer/realBao";
 import { tempFolder } from "../support/tempFolder";
 import { runTrial, type TrialOptions } from "../support/jobScripts/trialScript";
@@ -111,7 +111,8 @@ describe("the proof that the entries of a migrated copy can be decrypted (F119)"
     "kv/lead",
     "team/identity/oidc_tokens/config (issuer)",
     "team/kv/a/b",
-    "team/sys/policy/a/b",
+    // Since 2.6.3, OpenBao removes the extra slashes from the name of a policy.
+    ...(isBaoSince("2.6.3") ? [] : ["team/sys/policy/a/b"]),
   ];
   const IN_PLUGINS = ["plugin/a/b", "team/plugin/a/b"];
 

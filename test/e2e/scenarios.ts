@@ -275,7 +275,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
     options: "--carry none --mode ha --probe exec --rollback replicas",
     until: "land",
     claims: [
-      "the backup is a complete snapshot",
+      "the backup is a complete snapshot that the stored key unseals",
       ONE_NODE_KEPT_WRITES,
       FORMER_VALUES,
       `after the migration, ${IDENTITY}`,
