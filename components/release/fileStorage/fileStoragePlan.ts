@@ -61,12 +61,17 @@ export async function planFileStorage(
   const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : isAfterFileStorage(tag);
   const knownTags = [live.tag, serverTag(pod0), former[0]?.tag];
   return {
-    chart: typeof next === "object" ? clean(`chart ${next.name} ${next.version}`) : "the chart",
+    chart: describeChart(next),
     pins: {
       ...(needsConfig && { [VALUES.standaloneConfig]: former[0]?.config ?? live.fileConfig }),
       ...(needsTag && { [VALUES.imageTag]: knownTags.find((one) => one && !isAfterFileStorage(one)) }),
     },
   };
+}
+
+function describeChart(next: ChartId | "unchanged" | undefined): string {
+  if (next === undefined) return "a newer chart";
+  return next === "unchanged" ? "the chart from before" : clean(`chart ${next.name} ${next.version}`);
 }
 
 /** Returns true if this chart has already served the file storage with its own default for this value. */

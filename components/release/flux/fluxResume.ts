@@ -244,9 +244,12 @@ async function keepFileStorage(ctx: StepContext, before: HelmRelease): Promise<v
   );
   await addPins(ctx, release, knownPins(pins));
   throw new ChartHasChanged(
-    `OpenBao is available on file storage, but Flux and the CronJobs stay paused: Flux would apply ${chart}, with which the server may not start on its file storage unless Git sets ${namePins(pins)}`,
+    `OpenBao is available on file storage, but Flux and the CronJobs stay paused: with ${chart}, the server may not start on its file storage unless Git sets ${namePins(pins)}`,
     "F69",
-    ["Add this to spec.values of the HelmRelease in Git, and merge it:", ...showPins(input, pins)],
+    [
+      "In Git, give the HelmRelease the exact chart version from before the migration, or add this to its spec.values. Then merge the change:",
+      ...showPins(input, pins),
+    ],
   );
 }
 

@@ -407,7 +407,7 @@ function judgeWayBack(state: ClusterState, config: MigrationConfig): Judgement {
     const tag = valuesTag(state);
     if (tag !== undefined && versionNumbers(tag).length < 2)
       return unclear(`${VALUES.imageTag} ${tag} names no version`, expected);
-    if (pinned.length === 0) return pass(`${chart} starts the server on file storage`, expected);
+    if (pinned.length === 0) return pass(`the server starts on file storage with ${chart}`, expected);
     const who = deliveryOf(config).userAppliesValues ? "asks you for" : "sets";
     return pass(`${chart} may have other defaults, so the rollback ${who} ${pinned.join(" and ")}`, expected);
   });

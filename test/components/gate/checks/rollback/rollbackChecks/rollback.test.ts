@@ -141,7 +141,7 @@ describe("the gate of a rollback (hazard F67)", () => {
       return `${row.outcome} ${row.judgement.found}`;
     };
     const range = { spec: { chart: { spec: { version: "0.x" } } } };
-    assert.equal(await found(moved()), "PASS chart openbao 0.29.2 starts the server on file storage");
+    assert.equal(await found(moved()), "PASS the server starts on file storage with chart openbao 0.29.2");
     assert.match(await found(moved().patch(RELEASE, range)), /^PASS .* the rollback sets server.image.tag$/);
     assert.match(await found(moved().patch(RELEASE, tagged("2.7.0"))), /^PASS .* sets server.image.tag$/);
     assert.match(
