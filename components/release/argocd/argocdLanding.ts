@@ -1,6 +1,6 @@
 // Argo CD compares the live objects with what Git renders. So its verdict shows whether Git has the values
 // that are running, without reading any file.
-import { Refused, type StepContext } from "../../run/step";
+import { Refused, type Obstacle, type StepContext } from "../../run/step";
 import type { OverrideLanding } from "../landing";
 import { applicationError } from "./applicationProblems";
 import { refreshParents } from "./applicationRequests";
@@ -22,6 +22,9 @@ import { docsPath } from "../../config/commands";
 import { UNLESS_SHARED } from "../deliveryAdvice";
 import { askForPins } from "../fileStorage/askForPins";
 import { readLiveServer } from "../fileStorage/fileStoragePlan";
+
+const NEW_DEFAULTS =
+  "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.";
 
 export const argocdLanding: OverrideLanding = {
   source: async (kube, name) => valuesSource(await serverApplication(kube, name)),
@@ -45,28 +48,36 @@ export const argocdLanding: OverrideLanding = {
 
   async whyGitIsNotStandalone(ctx) {
     const difference = await differenceFromGit(ctx);
-    if (difference === undefined)
-      return hasMigrationValues(await runningValues(ctx), ctx.input.method)
-        ? {
-            why: "Git selects Raft, and somebody has synced it. The server would not survive a restart",
-            remedy: `Revert that commit, and sync the Application. ${UNLESS_SHARED}`,
-          }
-        : undefined;
-    const isOnFiles = (await readLiveServer(ctx.kube, ctx.input)).storage === "file";
-    const ifChartHasChanged = [
-      "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.",
-      ...(await askForPins(ctx, true)),
-    ];
+    if (difference === undefined) return whySyncedValuesFail(ctx);
+    const ifChartHasChanged = ctx.input.method.keepsStore
+      ? []
+      : [NEW_DEFAULTS, ...(await askForPins(ctx, true))];
     return {
       why: `${difference.text}, so Git may select Raft or another chart`,
       remedy: [
         `Open the diff in Argo CD. If it switches the server to Raft, revert that commit. ${UNLESS_SHARED}`,
-        ...(isOnFiles ? ifChartHasChanged : []),
+        ...ifChartHasChanged,
         "Once the diff keeps the server's storage and version, terminate the operation that blocks syncs, and sync the Application.",
       ],
     };
   },
 };
+
+/** Examines what Git has rendered, once Argo CD reports the server's objects as Synced after a rollback. */
+async function whySyncedValuesFail(ctx: StepContext): Promise<Obstacle | undefined> {
+  const { kube, input } = ctx;
+  if (hasMigrationValues(await runningValues(ctx), input.method))
+    return {
+      why: "Git selects Raft, and somebody has synced it. The server would not survive a restart",
+      remedy: `Revert that commit, and sync the Application. ${UNLESS_SHARED}`,
+    };
+  const fault = input.method.keepsStore ? undefined : (await readLiveServer(kube, input)).fault;
+  if (fault === undefined) return undefined;
+  return {
+    why: `somebody has synced the Application, and now ${fault}. DO NOT RESTART the server`,
+    remedy: [...(await askForPins(ctx, true)), "Commit that, and sync the Application."],
+  };
+}
 
 /**
  * Synced proves nothing if somebody has synced a revision without the migration's values.

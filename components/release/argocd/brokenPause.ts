@@ -12,6 +12,8 @@ import { readPin, type Pin } from "./pinnedRelease";
 import { isEntryFor, serverObjects } from "./serverObjects";
 import { isBlocked } from "./syncBlock";
 import { INITIATOR, operationId } from "./syncOperation";
+import { isEntryOf, isOfMigration, ROLLBACK_END } from "../../cluster/journal";
+import { readJournalOf } from "../../run/releaseJournal";
 
 export const REPAIR_PAUSE: readonly RemedyPart[] = [
   "Pause the Application again, with the Helm values of the migration:",
@@ -23,7 +25,9 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
   const pin = await readPin(kube, name);
   if (pin === undefined) return undefined;
   const application = await kube.get<KubeObject>(pin.path);
-  const [described, by] = [describeApplication(application), whoSynced(application, pin, name)];
+  const [described, syncer] = [describeApplication(application), whoSynced(application, pin, name)];
+  // If Git has changed during the pause, the end of a rollback asks the user for a sync, and checks its result.
+  const by = syncer === undefined || (await hasRollbackEnded(kube, name)) ? undefined : syncer;
   const isAutomated = hasAutoSync(application);
   if (!isAutomated && by === undefined) return undefined;
   const events = [
@@ -34,6 +38,11 @@ export async function whyPauseIsBroken(kube: KubeReader, name: ReleaseName): Pro
     why: `${events.join(", and ")} during the migration. A sync applies the Helm values from Git, without those of the migration`,
     remedy: [...(isAutomated ? ["Stop whatever switched the automatic sync on."] : []), ...REPAIR_PAUSE],
   };
+}
+
+async function hasRollbackEnded(kube: KubeReader, name: ReleaseName): Promise<boolean> {
+  const entries = await readJournalOf(kube, name);
+  return entries.findLastIndex(isEntryOf(ROLLBACK_END, "done")) > entries.findLastIndex(isOfMigration);
 }
 
 /** Names whoever has requested a sync of the server's objects since the pause began, other than this program. */

@@ -2,7 +2,7 @@ import type { RemedyPart } from "../../config/remedy";
 import type { StepContext } from "../../run/step";
 import { readRelease } from "../releaseReader";
 import { planFileStorage } from "./fileStoragePlan";
-import { hasPins, showPins } from "./pins";
+import { hasPins, pinsOf, showPins } from "./pins";
 
 /**
  * Tells a user whose Helm values cannot be read what those need for file storage. Returns nothing if the chart's defaults
@@ -10,7 +10,9 @@ import { hasPins, showPins } from "./pins";
  * @param forAnyChart true if it is not known which chart will be applied
  */
 export async function askForPins({ kube, input }: StepContext, forAnyChart = false): Promise<RemedyPart[]> {
-  const { pins } = await planFileStorage(kube, input, await readRelease(kube, input), forAnyChart);
+  const release = await readRelease(kube, input);
+  // The values that this program has pinned are missing from the user's, too.
+  const pins = { ...pinsOf(release), ...(await planFileStorage(kube, input, release, forAnyChart)).pins };
   if (!hasPins(pins)) return [];
   return [
     "For file storage, your Helm values must also set the following. Add what they lack, below the name of OpenBao's chart if it is a dependency of yours:",

@@ -44,8 +44,9 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
     await labelActive(ctx, current, false);
     await deliveryOf(ctx.input).removeRaftObjects(ctx);
     const proof = await checkGitIsStandalone(ctx, release);
+    // Step rollback-flux checks Git again, and shows the remedy.
     if (!proof.standalone) {
-      ctx.log(`the release stays paused: ${proof.why}`, proof.remedy);
+      ctx.log("the release stays paused, because Git is not known to have the old values");
       return { suspended: true, why: proof.why };
     }
     // Resume even if the HelmRelease is no longer suspended, because a killed run may have left the other
@@ -53,7 +54,6 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
     try {
       await resumeWithoutRestart(ctx);
     } catch (error) {
-      // Step rollback-flux repeats this, and shows the remedy.
       if (error instanceof ChartHasChanged) return { suspended: true, why: error.why };
       throw error;
     }

@@ -36,6 +36,7 @@ import { gitIn, gitTemplate } from "../../../support/fixtures/gitTemplate";
 import { STATEFUL_SET } from "../../../support/fixtures/stepContext";
 import { awaitsMerge, refuses, rejection } from "../../../support/refuses";
 import { recordingPermissions } from "../../../support/gate/usedPermissions";
+import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
 
 const PAUSE_SECRET = pauseSecretPath("openbao");
 const SPEC = helmApplication().spec;
@@ -436,6 +437,18 @@ describe("delivery argocd: a rollback", () => {
       assert.equal(isAutomated(fixture), true);
       assert.equal(at(fixture.kube.peek(APPLICATION), "metadata", "annotations", COMPARE_OPTIONS), users);
     });
+
+  it("shows the values for file storage if Git has changed, and accepts the sync that it asks for", async () => {
+    const fixture = await new ArgocdFixture("rollback-values").paused();
+    await keepFileConfig(fixture.context);
+    await rolledBack((await fixture.withAllNodes()).merged());
+    await refuses(fixture.runAs(rollbackFlux), "F69", /do not sync yet[^]*config: \|\s+storage "file"/);
+    fixture.argo.commit({});
+    fixture.argo.syncAs("ann");
+    assert.equal(await pauseBroken(fixture.context), undefined);
+    await fixture.runAs(rollbackFlux);
+    assertResumed(fixture);
+  });
 
   it("leaves automatic sync off while Git selects Raft, and restores it after the revert", async () => {
     const fixture = (await new ArgocdFixture("rollback-values").withAllNodes()).merged();
