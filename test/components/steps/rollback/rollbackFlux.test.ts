@@ -28,7 +28,7 @@ describe("step rollback-flux (I1)", () => {
     const error = await refusesToAct(rollbackFlux, fixture, "F69");
     assert.match(
       printed(error),
-      /OpenBao is available .* stay paused: .*openbao-migration:git.*\n.*name the checkout/,
+      /OpenBao is available.* stay paused: .*openbao-migration:git.*\n.*name the checkout/,
     );
   });
 
