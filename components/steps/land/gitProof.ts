@@ -3,6 +3,8 @@ import { remoteWithUnmergedBranch } from "../../checkout/committedValues";
 import type { StepContext } from "../../run/step";
 import type { Release } from "../../release/release";
 import { hasMigrationValues } from "../../release/values/originalValues";
+import { valueIn, VALUES } from "../../chart/values";
+import type { MigrationMethod } from "../../config/migrationMethod";
 import { git as gitCommand } from "../../config/commands";
 import { remedyOf, type Remedy } from "../../config/remedy";
 import { gitValuesOf } from "../../checkout/gitValues";
@@ -44,7 +46,7 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
   try {
     const substitution = await landing.substitution?.(ctx, release);
     const committed = await checkout.newest(substitution);
-    if (hasMigrationValues(committed, method))
+    if (isOfMigration(committed.values, method))
       return {
         standalone: false,
         why: `${committed.from} has the values for Raft, which the next upgrade of the release would apply. Revert that first`,
@@ -53,10 +55,7 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
     // Check the followed commit, too, because it may be from another branch or repository than the checkout's
     // remote.
     const followed = await landing.followedCommit?.(ctx, release);
-    if (
-      followed !== undefined &&
-      hasMigrationValues({ values: await checkout.at(followed.commit, substitution) }, method)
-    )
+    if (followed !== undefined && isOfMigration(await checkout.at(followed.commit, substitution), method))
       return {
         standalone: false,
         why: `${who} follows ${followed.from}, which has the values for Raft. Revert that first`,
@@ -71,6 +70,12 @@ export async function checkGitIsStandalone(ctx: StepContext<"git">, release: Rel
   } catch (error) {
     return failedProof(error);
   }
+}
+
+/** The file of a single Raft node may leave its replica count to another place, whereas stage land writes one. */
+function isOfMigration(values: Record<string, unknown>, method: MigrationMethod): boolean {
+  const hasCount = valueIn(values, VALUES.replicas) !== undefined;
+  return hasMigrationValues({ values }, method) && (hasCount || !method.keepsStore);
 }
 
 async function checkThroughDelivery(ctx: StepContext<"git">, override: OverrideLanding): Promise<GitProof> {

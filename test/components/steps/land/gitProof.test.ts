@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
+import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import { stringify } from "yaml";
+import { MIGRATION_METHODS } from "../../../../components/config/migrationMethod";
 import { land } from "../../../../components/checkout/landing";
 import { checkGitIsStandalone } from "../../../../components/steps/land/gitProof";
 import { LandingCheckout } from "../../../support/fixtures/landingCheckout";
@@ -54,7 +57,26 @@ describe("the rollback's check that Git selects the standalone server (hazard I1
     assert.equal((await proof(OWNED, false)).standalone, false));
 
   it("passes if there is no remote and the checked-out branch has the standalone values", async () =>
-    assert.deepEqual(await proof(), { standalone: true, why: "branch main has the standalone values" }));
+    assert.deepEqual(await proof(), {
+      standalone: true,
+      why: "branch main has the values of a single server",
+    }));
+
+  it("passes for a Raft node whose file leaves the replica count to another place", async () => {
+    const ha = { enabled: true, raft: { enabled: true } };
+    const release = {
+      kind: "HelmRelease",
+      metadata: { name: "openbao" },
+      spec: { values: { server: { ha } } },
+    };
+    const file = { apiVersion: "helm.toolkit.fluxcd.io/v2", ...release };
+    writeFileSync(join(checkout, made.plan.helmRelease), stringify(file));
+    made.commitAll();
+    const { context } = new StepFixture("rollback-resume");
+    Object.assign(context.input, { git: settings(), method: MIGRATION_METHODS.none });
+    assert.equal((await checkGitIsStandalone(context, fluxRelease(OWNED))).standalone, true);
+    assert.equal((await proof()).standalone, false);
+  });
 
   it("fails if the checked-out branch has the values for Raft", async () => {
     await landIt();
