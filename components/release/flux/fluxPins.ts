@@ -16,11 +16,11 @@ import { ownChart } from "./ownChart";
 
 /**
  * Pins the image tag if an upgrade with the values for Raft may bring another chart. That chart's OpenBao would upgrade
- * the data, and leave no way back to file storage.
+ * the data, which no rollback can undo.
  */
 export async function keepImageTag(ctx: StepContext): Promise<void> {
   const { kube, input } = ctx;
-  if (!input.method.fromFileStorage) return;
+  if (input.method.startsEmpty) return;
   const release = await readRelease(kube, input);
   if (!wantsRaft(release) || tagInValues(effectiveValues(release)) !== undefined) return;
   const running = textAt(runningChart(requireHelmRelease(release)), "chartVersion") ?? release.chart.version;

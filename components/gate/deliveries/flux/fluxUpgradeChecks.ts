@@ -14,7 +14,7 @@ import { missingNeeds, unknownNeed } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
 import { kubectl } from "../../../config/commands";
 import { withFlux } from "../../checks/shared/withDelivery";
-import { VALUES } from "../../../chart/values";
+import { keepRest, VALUES } from "../../../chart/values";
 
 /**
  * Checks that Flux will be able to upgrade the release to Raft. That upgrade happens after the server is
@@ -118,6 +118,30 @@ export const fluxUpgradeChecks: readonly Check[] = [
       });
     }),
     remedy: `If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove ${VALUES.standalone} and ${VALUES.ha} from the source of these objects.`,
+  },
+  {
+    id: "values-from-secret",
+    stage: "cutover",
+    hazard: {
+      ids: ["F69"],
+      loss: "the cutover copies the server config into spec.values, where everybody who may read the HelmRelease sees the credential",
+    },
+    severity: "block",
+    waivable: true,
+    examines: "the server config, if it comes from spec.valuesFrom and that names a Secret",
+    judge: withFlux((state) => {
+      const expected = "no credential in a server config that comes from a Secret";
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
+      return judgeExisting(state.release, "the release", expected, ({ hasSecretConfig, mode }) =>
+        hasSecretConfig && !(state.method.startsEmpty && mode === "raft")
+          ? fail("the server config comes from spec.valuesFrom, and contains a credential", expected)
+          : pass("none", expected),
+      );
+    }),
+    remedy: [
+      `Put the credential into a Secret of its own, and pass it to the pod with ${VALUES.extraSecretEnvironmentVars}. In the same change, refer to it in the server config as "env://NAME". When Flux has applied both, replace the server's pod.`,
+      keepRest(VALUES.extraSecretEnvironmentVars),
+    ],
   },
   // See fluxcd/pkg chartutil, ChartValuesFromReferences.
   {

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from "node:util";
+import { containsCredential, singleServerConfig } from "../../../openbao/config/targetValues";
 import { installedName, installedBy, type InstalledName } from "../../../release/flux/installedName";
 import type { Release } from "../../../release/release";
 import { runningChart } from "../../../release/flux/fluxChart";
@@ -7,7 +9,7 @@ import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields
 import { referenceName } from "../../../release/flux/valuesFrom";
 import { clean } from "../../../text/text";
 import { MODE_SECTIONS, OWNED_VALUES } from "../../../chart/modes";
-import { valueIn } from "../../../chart/values";
+import { valueIn, VALUES } from "../../../chart/values";
 
 /** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
 export interface HelmReleaseView {
@@ -29,6 +31,8 @@ export interface HelmReleaseView {
    * targetPath.
    */
   readonly overridden: readonly string[];
+  /** True if a server config with a credential comes from spec.valuesFrom, which names a Secret. */
+  readonly hasSecretConfig: boolean;
   readonly upgradeRetries?: number;
   readonly upgradeStrategy?: string;
   readonly installRetries?: number;
@@ -77,8 +81,19 @@ export function helmReleaseView(release: Release, namespace: string): HelmReleas
     installed: helmRelease
       ? installedName(helmRelease)
       : installedBy(release.name, namespace, release.values),
+    hasSecretConfig: hasSecretConfig(release, object),
     ...referredView(release),
   };
+}
+
+function hasSecretConfig({ values, merged }: Release, { spec }: HelmRelease): boolean {
+  const config = merged && singleServerConfig(merged.values, true);
+  if (config === undefined) return false;
+  const isOwn = [VALUES.standaloneConfig, VALUES.raftConfig].some((name) =>
+    isDeepStrictEqual(valueIn(values, name), config),
+  );
+  const hasSecret = listAt(spec, "valuesFrom").some((one) => textAt(one, "kind") === "Secret");
+  return hasSecret && !isOwn && containsCredential(config);
 }
 
 function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "referred" | "overridden"> {

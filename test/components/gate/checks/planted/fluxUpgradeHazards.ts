@@ -1,3 +1,4 @@
+import { textAt } from "../../../../../components/cluster/fields";
 import { releaseSecret, revisionPath } from "../../../../support/fixtures/helmRelease";
 import { base64, NS, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import type { PlantedHazard } from "./plantedHazard";
@@ -116,6 +117,20 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
       fixture.kube.put(`${NS}/secrets/size`, { data: { count: base64("3") } });
     },
     found: /^Secret\/size at server\.ha\.replicas$/,
+    beside: ["values-from"],
+  },
+  {
+    check: "values-from-secret",
+    title: "a server config with a credential that only a Secret in valuesFrom has (F69)",
+    plant: (fixture) => {
+      const { values } = fixture.kube.peek<{ spec: { values: object } }>(RELEASE)!.spec;
+      const config = `${textAt(values, "server", "standalone", "config")}telemetry {\n  circonus_api_token = "abc"\n}\n`;
+      const secret = JSON.stringify({ server: { standalone: { config } } });
+      fixture.kube.put(`${NS}/secrets/values`, { data: { "values.yaml": base64(secret) } });
+      fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "Secret", name: "values" }] } });
+      fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: null } } } } });
+    },
+    found: /comes from spec\.valuesFrom, and contains a credential$/,
     beside: ["values-from"],
   },
   {
