@@ -408,7 +408,7 @@ function describeServer(found: Discovered, given: Answers): string[] {
       secret: given.keyFile
         ? `by this program, with ${amount(given.keyFile.shares, "key share")} in ${given.keyFile.path}`
         : `with the keys in ${keySecret === undefined ? "a Secret that was not found" : `Secret ${keySecret.name}`}`,
-      people: `by key holders${seal ? `, ${seal.threshold} of ${seal.shares} key shares` : ""}${given.unseal ? "" : " (no Secret seems to have them)"}`,
+      people: `by key holders${seal?.initialized === true ? `, ${seal.threshold} of ${seal.shares} key shares` : ""}${given.unseal ? "" : " (no Secret seems to have them)"}`,
     }[chooseUnsealMethod(found, given)],
     Token:
       given.tokenFile ??
