@@ -38,15 +38,15 @@ export const MODE_DEFAULTS: HelmValues = helmValues({
  * Returns the Helm values that switch the chart to Raft.
  * @param config the server config, which may be a Pulumi output
  * @param replicas left out of the values if it is undefined
- * @param keepsNodeId true for a node that exists already. With its pod's name as a new id, it could no longer lead.
+ * @param setNodeId whether each node gets its pod's name as its id
  */
-export function raftValues(config: unknown, replicas?: number, keepsNodeId = false): HelmValues {
+export function raftValues(config: unknown, replicas?: number, setNodeId = true): HelmValues {
   return helmValues({
     [VALUES.standaloneEnabled]: false,
     [VALUES.haEnabled]: true,
     ...(replicas !== undefined && { [VALUES.replicas]: replicas }),
     [VALUES.raftEnabled]: true,
-    ...(!keepsNodeId && { [VALUES.setNodeId]: true }),
+    [VALUES.setNodeId]: setNodeId,
     [VALUES.raftConfig]: config,
   });
 }

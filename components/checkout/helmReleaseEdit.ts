@@ -34,6 +34,8 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
   readonly referred?: unknown;
   /** The names of the Helm values for the Services that are written as false. @default none */
   readonly serviceValues?: readonly string[] | undefined;
+  /** Whether each node gets its pod's name as its id. @default true */
+  readonly setNodeId?: boolean;
   /** The Flux variable that contains the replica count. @default none: the number itself is written */
   readonly replicasVariable?: string;
 }
@@ -70,7 +72,7 @@ export function raftEdits(
     scalarEdit(VALUES.haEnabled, true),
     ...replicaEdits(values, options),
     scalarEdit(VALUES.raftEnabled, true),
-    ...(options.keepsStore === true ? [] : [scalarEdit(VALUES.setNodeId, true)]),
+    scalarEdit(VALUES.setNodeId, options.setNodeId ?? true),
     ...configEdits(values, options, location),
     ...services,
   ];

@@ -1,3 +1,4 @@
+import { valueIn, VALUES } from "../chart/values";
 import type { MigrationConfig } from "../config/configSchema";
 import type { HardenedValues } from "../openbao/config/hardenedValues";
 import { joinTrust, type RaftTuning } from "../openbao/config/retryJoin";
@@ -74,6 +75,7 @@ export function landPlan(
   policies: readonly RaftPolicyObject[],
 ): LandPlan {
   const { checkout, branch, replicasVariable, variables, talosPatch, networkPolicy, replicaFloor } = git;
+  const setNodeId = valueIn(liveValues, VALUES.setNodeId) === true;
   return {
     checkout,
     branch,
@@ -92,7 +94,11 @@ export function landPlan(
     ...(networkPolicy !== undefined && { networkPolicy: { file: networkPolicy, objects: policies } }),
     // A single node violates any replica minimum, so it keeps its exemption.
     ...(replicaFloor !== undefined && replicas > 1 && { replicaFloor }),
-    raft: { ...raftTiming(performanceMultiplier), ...joinTrust(tls), ...(keepsStore && { keepsStore }) },
+    raft: {
+      ...raftTiming(performanceMultiplier),
+      ...joinTrust(tls),
+      ...(keepsStore && { keepsStore, setNodeId }),
+    },
   };
 }
 
@@ -133,5 +139,5 @@ export interface LandPlan extends ReleaseFiles {
    */
   readonly harden?: HardenedValues;
   /** Additional settings for the Raft config, such as the maximum entry size and the timing. @default none */
-  readonly raft?: RaftTuning;
+  readonly raft?: RaftTuning & { readonly setNodeId?: boolean };
 }

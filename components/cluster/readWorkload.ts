@@ -398,8 +398,11 @@ function isCrashing(status: unknown): boolean {
   return runTimeMs(previous) < START_MS;
 }
 
-function setsNodeId(server: unknown): boolean {
-  return listAt(server, "env").some((one) => textAt(one, "name") === "BAO_RAFT_NODE_ID");
+/** Returns true if the chart gives this container its pod's name as the node id. A variable of the user's has a value. */
+export function setsNodeId(server: unknown): boolean {
+  const isOfChart = (one: unknown): boolean =>
+    textAt(one, "name") === "BAO_RAFT_NODE_ID" && at(one, "value") === undefined;
+  return listAt(server, "env").some(isOfChart);
 }
 
 /** The number N in a name `<prefix>-N`. */

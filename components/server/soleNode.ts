@@ -1,11 +1,18 @@
 // A single Raft node keeps running while its Helm values change, unless its pod has to change.
 import { configChecksumOf, restartsWithConfig } from "../cluster/restartMarkers";
+import { readSetNodeId } from "../release/values/raftLayer";
 import type { Facts, StepContext } from "../run/step";
 import type { NextPodFields } from "../run/stepInput";
 import { joinPod } from "./joining";
 import { restartAlone } from "./restartInTurn";
 import { findPod, readStatefulSet } from "./serverPods";
 import { waitForPod, waitUntilActive } from "./serverWaits";
+
+/** Returns true if the chart would give the node its pod's name as an id, although Raft knows it under another one. */
+export async function losesNodeId({ kube, input, journal }: StepContext): Promise<boolean> {
+  const nodeId = (await journal.done("prepare-node"))?.observed.nodeId;
+  return nodeId !== `${input.release}-0` && readSetNodeId(kube, input, input.method);
+}
 
 /**
  * Makes sure that the node is active after its Helm values have changed. It restarts only if Kubernetes is about to

@@ -66,13 +66,12 @@ export class CutoverStage extends MigrationStage {
 
   /** Declares the Helm values for Raft after the steps so far. A Raft config that the user has written needs none. */
   private raftValues(name: string, args: CutoverStageArgs): pulumi.Resource[] {
-    const { config, isDataOnRaft } = args;
+    const { config, isDataOnRaft, setNodeId } = args;
     const lastStep = this.steps.at(-1);
     const raftConfig = raftConfigAfter(lastStep, args);
     if (raftConfig === undefined) return [];
     const { namespace, release, delivery, helmRelease } = config;
-    const keepsNodeId = migrationMethod(config).keepsStore;
-    const values = { namespace, release, delivery, helmRelease, raftConfig, isDataOnRaft, keepsNodeId };
+    const values = { namespace, release, delivery, helmRelease, raftConfig, isDataOnRaft, setNodeId };
     return [new OpenBaoRelease(`${name}-release`, values, { parent: this, dependsOn: lastStep })];
   }
 }

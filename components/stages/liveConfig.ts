@@ -6,6 +6,7 @@ import type { KubeReader } from "../cluster/kubeClient";
 import type { ServerConfig } from "../openbao/config/configBlocks";
 import { containsCredential } from "../openbao/config/targetValues";
 import { existingRaftConfig, raftTarget } from "../release/values/raftTarget";
+import { readSetNodeId } from "../release/values/raftLayer";
 import { readRelease } from "../release/releaseReader";
 import { deliveryInfo } from "../release/deliveryInfo";
 import { readJournalOf } from "../run/releaseJournal";
@@ -21,6 +22,8 @@ export interface LiveConfig {
    * Absent if the migration uses the Raft config that the user has written.
    */
   readonly raftConfig?: pulumi.Input<string | object>;
+  /** Whether each node gets its pod's name as its id. @default true */
+  readonly setNodeId?: boolean;
   /**
    * Derives that value again, from what the steps of this run have found in the store. Absent if they can no longer
    * change it.
@@ -50,7 +53,10 @@ export async function readLiveConfig(
     if (!derivesValues(method, journal)) return {};
     const applied = areValuesAhead(method, journal) ? undefined : existingRaftConfig(release);
     const facts = { ...store, keepsStore: true };
-    return { raftConfig: asInput(applied ?? (await raftTarget(kube, config, release, facts))) };
+    return {
+      raftConfig: asInput(applied ?? (await raftTarget(kube, config, release, facts))),
+      setNodeId: await readSetNodeId(kube, config, method),
+    };
   }
   if (!fromFileStorage && wantsRaft(release) && !hasRaftLayer) return {};
   // Once the migration is permanent (stage land), the Raft config may have been changed in Git. Use the live

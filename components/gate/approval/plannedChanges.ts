@@ -13,7 +13,7 @@ import { containsCredential, haRaftConfig } from "../../openbao/config/targetVal
 import { effectiveValues, wantsRaft } from "../../release/release";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { readRelease } from "../../release/releaseReader";
-import { raftLayer } from "../../release/values/raftLayer";
+import { raftLayer, readSetNodeId } from "../../release/values/raftLayer";
 import { raftTarget, sourceConfig } from "../../release/values/raftTarget";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
@@ -49,7 +49,7 @@ export async function readChanges(
   const store = storeFactsIn(state);
   const { keepsStore } = state.method;
   const isFlipped = (keepsStore ? !getsClusterValues(state) : wantsRaft(release)) || !due.includes("cutover");
-  const layer = raftLayer("", undefined, keepsStore);
+  const layer = raftLayer("", undefined, await readSetNodeId(kube, config, state.method));
   // Values that are reconstructed from a Raft config always select HA mode.
   const present =
     keepsStore && isStandalone(state, config) && wantsRaft(release) ? {} : effectiveValues(release);
@@ -59,7 +59,9 @@ export async function readChanges(
     const isCount = path.join(".") === VALUES.replicas;
     const first = isFlipped ? undefined : (at(layer, ...path) ?? (isCount ? 1 : undefined));
     const [from, to] = [at(present, ...path), isCount && due.includes("replicas") ? config.replicas : first];
-    if (to === undefined || to === from) return [];
+    // The chart's default is false, so only a value that was true changes.
+    const isDefault = to === false && path.join(".") === VALUES.setNodeId && !(readsValues && from === true);
+    if (to === undefined || to === from || isDefault) return [];
     // A user who applied the final count in stage cutover would start empty nodes.
     const isStaged = userAppliesValues && first !== undefined && first !== to;
     const before = isStaged ? `${JSON.stringify(first)} in stage cutover, then ` : "";

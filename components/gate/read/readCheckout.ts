@@ -136,7 +136,7 @@ async function whyLandWouldRefuse(plan: LandPlan, live: LiveServer): Promise<str
   const { runningConfig = live.config ?? "" } = plan;
   const override = plan.override && {
     ...plan.override,
-    values: merged(raftLayer(runningConfig, undefined, plan.raft?.keepsStore), plan.override.values),
+    values: merged(raftLayer(runningConfig), plan.override.values),
   };
   try {
     // `secretVariables` is true because the cluster may define Flux variables that are not visible in the

@@ -60,12 +60,17 @@ export function dependsOnPod(nodeId: unknown): boolean {
   return typeof nodeId === "string" && nodeId.includes(POD_NAME);
 }
 
+/** Returns true if a node would lose the id that this `node_id` gives it, once all servers share its config. */
+export function isFixedId(nodeId: unknown, release: string): boolean {
+  return nodeId !== undefined && !dependsOnPod(nodeId) && nodeId !== `${release}-0`;
+}
+
 /**
  * All servers share the config, so it cannot name one node. Without a `node_id`, the first server reads its id from its
  * volume, where step prepare-node saves it, and each follower generates one.
  */
 function nodeIdChange({ fields }: ConfigBlock, release: string): StorageChange["settings"] {
   const nodeId = field(fields, "node_id");
-  if (nodeId === undefined || dependsOnPod(nodeId)) return {};
-  return { node_id: nodeId === `${release}-0` ? POD_NAME : undefined };
+  if (nodeId === `${release}-0`) return { node_id: POD_NAME };
+  return isFixedId(nodeId, release) ? { node_id: undefined } : {};
 }

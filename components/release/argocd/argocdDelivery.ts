@@ -9,7 +9,7 @@ import { PAUSED_ANNOTATION, wantsRaft, type Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { patchOverlay, removeLayers, writeOverlay } from "../values/layers";
 import { valuesRecord } from "../values/originalValues";
-import { raftLayer } from "../values/raftLayer";
+import { raftLayer, readSetNodeId } from "../values/raftLayer";
 import { applicationError } from "./applicationProblems";
 import {
   patchWhenIdle,
@@ -124,7 +124,8 @@ async function obstacle(ctx: StepContext): Promise<Obstacle | undefined> {
  */
 async function prove(ctx: StepContext): Promise<void> {
   const pin = (await readPin(ctx.kube, ctx.input)) ?? (await newPin(ctx));
-  const values = raftLayer('storage "raft" {}', ctx.input.delivery, ctx.input.method.keepsStore);
+  const setNodeId = await readSetNodeId(ctx.kube, ctx.input, ctx.input.method);
+  const values = raftLayer('storage "raft" {}', ctx.input.delivery, setNodeId);
   const sync = syncWith(pin, values, serverObjects(ctx.input));
   await runSyncs(ctx, await ctx.kube.get<KubeObject>(pin.path), [{ ...sync, dryRun: true }]);
 }

@@ -8,7 +8,7 @@ import { helmRecord, helmRevisions } from "../record/helmRecord";
 import { ownValues, helmReleaseOf, wantsRaft, type Release } from "../release";
 import { readRelease, releasePath } from "../releaseReader";
 import { mergedChanges } from "../values/mergeValues";
-import { raftLayer } from "../values/raftLayer";
+import { raftLayer, readSetNodeId } from "../values/raftLayer";
 import { addedServiceValues, replicasLayer } from "../values/serviceValues";
 import { ownersSoFar } from "./fieldConflicts";
 import type { HelmRelease } from "./helmRelease";
@@ -46,7 +46,8 @@ async function lostLayer(ctx: StepContext, entries: readonly JournalEntry[]): Pr
   // A single Raft node may have had a Raft config of its own.
   const former = isDerived ? originalValues(release)?.[VALUES.raftConfig] : undefined;
   const config = configs.findLast((one) => !isDeepStrictEqual(one, former)) ?? configs.at(-1);
-  if (config !== undefined) return raftLayer(config, input.delivery, input.method.keepsStore);
+  if (config !== undefined)
+    return raftLayer(config, input.delivery, await readSetNodeId(kube, input, input.method));
   throw new Refused(
     "Helm's history no longer has the server config for Raft",
     "F53",

@@ -34,8 +34,8 @@ export interface RaftSource {
   /** The release's Helm values, as far as they are known. The chart's defaults are assumed for the rest. */
   readonly values: Readonly<Record<string, unknown>>;
   readonly raftConfig: ServerConfig;
-  /** True if the server is a Raft node already. @default false */
-  readonly keepsNodeId?: boolean;
+  /** The result of `readSetNodeId`. @default true */
+  readonly setNodeId?: boolean;
 }
 
 /**
@@ -45,10 +45,10 @@ export interface RaftSource {
 export async function renderedWrites(
   target: HelmTarget,
   recorded: HelmRecord,
-  { raftConfig, keepsNodeId }: Pick<RaftSource, "raftConfig" | "keepsNodeId">,
+  { raftConfig, setNodeId }: Pick<RaftSource, "raftConfig" | "setNodeId">,
   timeoutMs: number,
 ): Promise<PlannedWrite[]> {
-  const values = merged({ ...recorded.config }, raftLayer(raftConfig, "helm", keepsNodeId));
+  const values = merged({ ...recorded.config }, raftLayer(raftConfig, "helm", setNodeId));
   const before = objectsOf(recorded.manifest);
   return objectsOf(await renderManifest(target, recorded.chart, values, timeoutMs)).flatMap((object) => {
     const old = before.find((one) => one.kind === object.kind && nameOf(one) === nameOf(object));
@@ -63,7 +63,7 @@ export async function renderedWrites(
  * new objects first, then the StatefulSet, then the routes.
  */
 export async function derivedWrites(kube: KubeReader, source: RaftSource): Promise<PlannedWrite[]> {
-  const { namespace, set, values, raftConfig, keepsNodeId = false } = source;
+  const { namespace, set, values, raftConfig, setNodeId = true } = source;
   const name = nameOf(set);
   const [service, ui, routes] = await Promise.all([
     findByName<V1Service & KubeObject>(kube, namespace, "Service", ["v1"], name),
@@ -82,7 +82,7 @@ export async function derivedWrites(kube: KubeReader, source: RaftSource): Promi
       object: { apiVersion: "v1", kind: "ConfigMap", metadata: { name: configMapName(name) } },
       patch: { data: { [CONFIG_KEY]: text } },
     },
-    ...[ui, !keepsNodeId && { ...set, apiVersion: "apps/v1", kind: "StatefulSet" }, ...routes].flatMap(
+    ...[ui, setNodeId && { ...set, apiVersion: "apps/v1", kind: "StatefulSet" }, ...routes].flatMap(
       (object) => (object ? [{ object, patch: raftPatch(object, name) }] : []),
     ),
   ];

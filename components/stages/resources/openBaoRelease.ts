@@ -15,8 +15,8 @@ export interface OpenBaoReleaseArgs extends ReleaseName {
    * to this resource's inputs.
    */
   readonly isDataOnRaft: boolean;
-  /** True if the server is a Raft node already. @default false */
-  readonly keepsNodeId?: boolean;
+  /** Whether each node gets its pod's name as its id. @default true */
+  readonly setNodeId?: boolean | undefined;
 }
 
 /**
@@ -36,7 +36,7 @@ export class OpenBaoRelease extends pulumi.ComponentResource {
         ...(delivery !== undefined && { delivery }),
         manager: OUR_MANAGERS.values,
         layer: "raft",
-        values: raftLayer(args.raftConfig, delivery, args.keepsNodeId),
+        values: raftLayer(args.raftConfig, delivery, args.setNodeId),
       },
       // Removing these values would return the server to the old, outdated file storage. Only a rollback may
       // do that.

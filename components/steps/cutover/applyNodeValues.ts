@@ -4,6 +4,7 @@
 // next start, in the failover test. It has only been restarted if Kubernetes has replaced its pod because of the new
 // config, or if the other nodes could not have reached it.
 import { replicaValues } from "../../chart/modes";
+import { VALUES } from "../../chart/values";
 import { peerOf } from "../../openbao/openBaoStatus";
 import { applyRelease } from "../../release/applyRelease";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -13,7 +14,7 @@ import { Refused, type Facts, type Observation, type Step } from "../../run/step
 import { labelActive } from "../../server/activeLabel";
 import { checkFirstPeer } from "../../server/firstPeer";
 import { readServerState } from "../../server/serverState";
-import { settleNode } from "../../server/soleNode";
+import { losesNodeId, settleNode } from "../../server/soleNode";
 import { proveSuccessors } from "../../server/successor/prove";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
 import { askForRaftValues } from "./awaitRaftValues";
@@ -51,6 +52,15 @@ export const applyNodeValues: Step<"raft-values", typeof READS, Facts<"raft-valu
       await delivery.patchValues(ctx, replicaValues(1));
       await applyRelease(ctx, () => Promise.resolve(undefined));
     }
+    if (await losesNodeId(ctx))
+      throw new Refused(
+        `the pod template now gives ${ctx.input.release}-0 another node id, with which it could never lead. Do not restart it`,
+        "I35",
+        [
+          `Find out what overrides ${VALUES.setNodeId}. To return to your former values:`,
+          rollback("one-node"),
+        ],
+      );
     const restart = await settleNode(ctx, unfitPod);
     await refuseUnplannedChanges(ctx);
     return restart;

@@ -1,5 +1,4 @@
 // Shows the Helm values for Raft to a user whose own tool applies the chart, and waits until the live objects have them.
-import type { V1StatefulSet } from "@kubernetes/client-node";
 import { isRenderedFrom } from "../../openbao/config/configValue";
 import { haRaftConfig } from "../../openbao/config/targetValues";
 import { startTimeLimit } from "../../openbao/quota/rateLimited";
@@ -9,6 +8,7 @@ import type { StepContext } from "../../run/step";
 import { until, keepWaiting } from "../../run/until";
 import { labelActive } from "../../server/activeLabel";
 import { renderedText } from "../../server/renderedConfig";
+import { losesNodeId } from "../../server/soleNode";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { refuseOverriddenValues } from "../editGuard";
 import { addedObjects } from "../../chart/objects";
@@ -73,18 +73,17 @@ export async function describeMissingValues(ctx: StepContext): Promise<string | 
   const replicas = statefulSet.spec?.replicas ?? 0;
   if (replicas > 1)
     return `the StatefulSet has ${replicas} replicas: set ${VALUES.replicas} to 1 until stage replicas`;
-  if (ctx.input.method.keepsStore) return describeNodeProblem(ctx, statefulSet);
+  if (ctx.input.method.keepsStore) return describeNodeProblem(ctx);
   return hasNodeId(statefulSet.spec?.template)
     ? undefined
     : `the pods get no node id: set ${VALUES.setNodeId} to true`;
 }
 
 /** A node's config may have been complete already, so only the chart's other objects show its mode. */
-async function describeNodeProblem(ctx: StepContext, { spec }: V1StatefulSet): Promise<string | undefined> {
+async function describeNodeProblem(ctx: StepContext): Promise<string | undefined> {
   const { namespace, release } = ctx.input;
-  const nodeId = (await ctx.journal.done("prepare-node"))?.observed.nodeId;
-  if (hasNodeId(spec?.template) && nodeId !== `${release}-0`)
-    return `the node would get another id at its next start: remove ${VALUES.setNodeId}, and do not restart it until then`;
+  if (await losesNodeId(ctx))
+    return `the node would get another id at its next start: set ${VALUES.setNodeId} to false, and do not restart it until then`;
   const objects = await Promise.all(addedObjects(release).map((one) => liveObject(ctx.kube, namespace, one)));
   return objects.every((one) => typeof one === "string")
     ? `the chart is still in standalone mode: set ${VALUES.haEnabled} to true`

@@ -1,7 +1,7 @@
 // Step prepare-node makes sure that a single Raft node can start with the config for a cluster.
 // Before: openbao-0 is the only Raft node, and is active. The release is paused, and has its own Helm values.
-// After: OpenBao has accepted the new config in a test pod. The node's id is on its volume, unless its pod's name is
-// the id. The pod has the label of the active server. The server has kept running.
+// After: OpenBao has accepted the new config in a test pod. The node's id is on its volume, unless it
+// follows from the pod's name. The pod has the label of the active server. The server has kept running.
 import { isEntryOf } from "../../cluster/journal";
 import { restartsWithConfig } from "../../cluster/restartMarkers";
 import { unreachableClusterAddress } from "../../openbao/config/clusterAddress";
@@ -9,6 +9,9 @@ import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { nodeIdJob } from "../../jobs/stepJobs";
 import { field, type ServerConfig } from "../../openbao/config/configBlocks";
+import { cacheSetting } from "../../openbao/config/cacheSetting";
+import { isFixedId } from "../../openbao/config/raftStorage";
+import { outdatedPods } from "../../server/outdatedPods";
 import { storageBlock } from "../../openbao/config/serverConfig";
 import { peerOf } from "../../openbao/openBaoStatus";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -32,6 +35,8 @@ declare module "../../cluster/stepFacts" {
       file: "prepareNode";
       facts: {
         nodeId: string;
+        /** True unless the config with which the node keeps running has disabled the cache. */
+        hasCache: boolean;
         /** The uid of the pod, if it cannot keep running with the config for a cluster. */
         unfitPod: string;
       };
@@ -72,19 +77,28 @@ export const prepareNode: Step<"prepare-node", typeof READS, Facts<"prepare-node
     const expected = await expectedRendering(kube, input, release, store, rendered);
     await runConfigTrial(ctx, await planConfigTrial(ctx, expected));
     const { nodeId } = peerOf(peers, `${input.release}-0`)!;
-    if (!isIdSafe(nodeId, current, config)) await saveNodeId(ctx, nodeId, pod0?.spec?.nodeName);
+    if (await needsIdFile(ctx, nodeId, current, config)) await saveNodeId(ctx, nodeId, pod0?.spec?.nodeName);
     await labelActive(ctx, current, true);
     const restarts = restartsWithConfig(statefulSet) || unreachableClusterAddress(config) !== undefined;
-    return { nodeId, unfitPod: restarts ? pod0?.metadata?.uid : undefined };
+    const hasCache = cacheSetting(config) !== "disabled";
+    return { nodeId, hasCache, unfitPod: restarts ? pod0?.metadata?.uid : undefined };
   },
 
   verify: verifiedByAct,
 };
 
-/** Returns true if the node gets this id again, whatever becomes of the `node_id` in its config. */
-function isIdSafe(nodeId: string, { statefulSet }: ServerState, config: ServerConfig): boolean {
-  if (hasNodeId(statefulSet.spec?.template)) return true;
-  return GENERATED_ID.test(nodeId) && field(storageBlock(config).fields, "node_id") === undefined;
+/** Returns true if the config for a cluster will not name the node, and its id may not be on its volume yet. */
+async function needsIdFile(
+  ctx: StepContext,
+  nodeId: string,
+  { statefulSet }: ServerState,
+  config: ServerConfig,
+): Promise<boolean> {
+  if (hasNodeId(statefulSet.spec?.template)) return false;
+  const named = field(storageBlock(config).fields, "node_id");
+  if (named !== undefined) return isFixedId(named, ctx.input.release);
+  // The node may have started with a config that named it.
+  return !GENERATED_ID.test(nodeId) && (await outdatedPods(ctx)).length > 0;
 }
 
 async function saveNodeId(ctx: StepContext, id: string, node: string | undefined): Promise<void> {

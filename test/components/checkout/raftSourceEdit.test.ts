@@ -7,11 +7,12 @@ const NAMES = { release: "openbao", namespace: "openbao", replicas: 3, keepsStor
 const config =
   'listener "tcp" {\n  tls_disable = 1\n}\nstorage "raft" {\n  path = "/d"\n  node_id = "first"\n}\n';
 const runningConfig = raftConfig(config, NAMES);
-const OPTIONS = { ...NAMES, file: "values.yaml", plainValues: true, runningConfig };
+const OPTIONS = { ...NAMES, file: "values.yaml", plainValues: true, runningConfig, setNodeId: false };
 
 describe("the commit of stage land, for a server that was one Raft node", () => {
   for (const [mode, server] of Object.entries({
     standalone: { standalone: { enabled: true, config } },
+    "standalone, with an unused setNodeId": { standalone: { config }, ha: { raft: { setNodeId: true } } },
     ha: { ha: { enabled: true, replicas: 1, raft: { enabled: true, config } } },
     "ha, with the chart's default config": { ha: { enabled: true, replicas: 1, raft: { enabled: true } } },
   }))
@@ -19,7 +20,7 @@ describe("the commit of stage land, for a server that was one Raft node", () => 
       const edited = helmReleaseEdit(`# ours\n${stringify({ server })}`, OPTIONS);
       assert.deepEqual(parse(edited).server, {
         standalone: { enabled: false },
-        ha: { enabled: true, replicas: 3, raft: { enabled: true, config: runningConfig } },
+        ha: { enabled: true, replicas: 3, raft: { enabled: true, setNodeId: false, config: runningConfig } },
       });
       assert.match(edited, /^# ours\n/);
       assert.equal(helmReleaseEdit(edited, OPTIONS), edited);

@@ -226,7 +226,9 @@ export class SimulatedCluster {
     const onFiles = textAt(this.kube.peek(RELEASE), "spec", "values", "server", "standalone", "config")!;
     const config = onFiles.replace('storage "file" {', `storage "raft" {\n  node_id = "${NODE_NAME}"`);
     const ha = { enabled: true, replicas: 1, raft: { enabled: true, config } };
-    const server = mode === "ha" ? { standalone: null, ha } : { standalone: { config } };
+    // The chart ignores setNodeId as long as the values do not select Raft.
+    const standalone = { standalone: { config }, ha: { raft: { setNodeId: true } } };
+    const server = mode === "ha" ? { standalone: null, ha } : standalone;
     this.fixture.patch(RELEASE, { spec: { values: { server } } });
     this.volume.raft = { writes: [], nodeId: NODE_NAME };
   }

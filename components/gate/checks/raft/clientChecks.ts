@@ -14,6 +14,7 @@ import { describeMounts } from "../../../openbao/differences/differences";
 import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
 import { tagOf } from "../../../openbao/imageTag";
 import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../derived/progress";
+import { lastDone } from "../../../cluster/journal";
 import { valueOr } from "../../read/observed";
 import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
 import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";
@@ -90,7 +91,12 @@ export const clientChecks: readonly Check[] = [
       const expected = "no transit mount that caches its keys on Raft";
       if (server0(state)?.seal.storageType === "file")
         return notApplicable("the server runs on file storage");
-      if (valueOr(state.serverConfig, undefined)?.cache === "disabled")
+      // A single Raft node keeps running with its former config until stage verify.
+      const journal = valueOr(state.journal, []);
+      const isPending =
+        lastDone(journal, "prepare-node")?.observed.hasCache === true &&
+        lastDone(journal, "restart-nodes") === undefined;
+      if (valueOr(state.serverConfig, undefined)?.cache === "disabled" && !isPending)
         return pass("the cache is disabled", expected);
       if (!state.affectedMounts.known) return notApplicable("no active server has listed its mounts");
       const caching = state.affectedMounts.value["transit-cache"];

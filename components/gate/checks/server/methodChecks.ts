@@ -17,7 +17,8 @@ import {
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
 import { getsClusterValues } from "../../derived/raftSource";
-import { dependsOnPod } from "../../../openbao/config/raftStorage";
+import type { ClusterState } from "../../read/clusterState";
+import { dependsOnPod, isFixedId } from "../../../openbao/config/raftStorage";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../text/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";
@@ -39,19 +40,28 @@ export const methodChecks: readonly Check[] = [
     stage: "backup",
     hazard: {
       ids: ["F37"],
-      loss: "the Job that makes the backup copy cannot mount the server's volume, so stage backup times out without a copy",
+      loss: "the Job that makes the backup copy, or saves a Raft node's id, cannot mount the server's volume, so its stage times out",
     },
     severity: "block",
     waivable: false,
     examines: "access modes of the PersistentVolumeClaim data-<release>-0",
-    judge: (state, { release }) => {
+    judge: (state, config) => {
+      const { release } = config;
       const expected = "a volume that a Job on the server's node can mount while the server is running";
-      if (!state.method.fromFileStorage || isDataMigrated(state))
-        return notApplicable("no file storage is copied");
+      const { nodeId = "" } = valueOr(state.serverConfig, undefined) ?? {};
+      const savesId = nodeId !== "" && getsClusterValues(state) && isFixedId(nodeId, release);
+      if (!savesId && (!state.method.fromFileStorage || isDataMigrated(state)))
+        return notApplicable("no Job needs the volume of the running server");
       return judgeObserved(state.claims, expected, (claims) => {
         const modes = claims.find((one) => one.name === `data-${release}-0`)?.accessModes ?? [];
         const found = modes.join(", ") || "no access mode";
-        return modes.includes("ReadWriteOncePod") ? fail(found, expected) : pass(found, expected);
+        if (!modes.includes("ReadWriteOncePod")) return pass(found, expected);
+        if (!savesId) return fail(found, expected);
+        return fail(found, expected, [
+          ...removeNodeId(state, config, nodeId),
+          "Then restart the server, which shows that it keeps its id. Unseal it afterwards, unless it does that itself:",
+          kubectl(["delete", "pod", `${release}-0`]),
+        ]);
       });
     },
     remedy:
@@ -293,7 +303,7 @@ export const methodChecks: readonly Check[] = [
             const { nodeId: id } = server ?? {};
             const isRemoved = method.keepsStore && server?.hasEditableStorage === true;
             if (id !== undefined && !dependsOnPod(id) && !setsNodeId && !isRemoved)
-              return fail(`node_id "${id}" for every pod`, expected, removeNodeId(config, id));
+              return fail(`node_id "${id}" for every pod`, expected, removeNodeId(state, config, id));
             // The migration methods restore and reseed create a new store, which gets its id and address from the chart.
             const node = peerOf(list, pod);
             const nextId = setsNodeId ? pod : dependsOnPod(id) ? id?.replaceAll("HOSTNAME", pod) : undefined;
@@ -325,11 +335,12 @@ export const methodChecks: readonly Check[] = [
 ];
 
 /** OpenBao reads the file node-id, byte for byte, if neither its environment nor its config names the node. */
-function removeNodeId(config: MigrationConfig, id: string): RemedyPart[] {
-  const script = 'printf %s "$0" > /openbao/data/node-id';
+function removeNodeId(state: ClusterState, config: MigrationConfig, id: string): RemedyPart[] {
+  const folder = valueOr(state.serverConfig, undefined)?.storePath ?? "/openbao/data";
+  const script = 'printf %s "$0" > "$1/node-id"';
   return [
     "First save the id on the node's data volume, so that the node keeps it:",
-    kubectl(["exec", `${config.release}-0`, "--", "sh", "-c", script, id]),
+    kubectl(["exec", `${config.release}-0`, "--", "sh", "-c", script, id, folder]),
     "Then remove node_id from the storage block of the server config.",
     applyValues(config),
   ];

@@ -1,5 +1,6 @@
 // What only plain Helm adds to the dry runs of the Helm values for Raft.
 import type { KubeReader } from "../../../cluster/kubeClient";
+import { readSetNodeId } from "../../../release/values/raftLayer";
 import { migrationMethod } from "../../../config/migrationMethod";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { ServerConfig } from "../../../openbao/config/configBlocks";
@@ -29,7 +30,7 @@ export async function renderWithHelm(
   const raftConfig = await pendingConfig;
   const recorded = revision && raftConfig !== "" ? helmRecord(revision) : undefined;
   if (recorded === undefined || subcharts(recorded).length > 0) return {};
-  const source = { raftConfig, keepsNodeId: migrationMethod(config).keepsStore };
+  const source = { raftConfig, setNodeId: await readSetNodeId(kube, config, migrationMethod(config)) };
   try {
     return { writes: await renderedWrites(config, recorded, source, timeoutMs) };
   } catch (error) {

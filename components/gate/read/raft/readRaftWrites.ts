@@ -6,6 +6,7 @@ import type { KubeObject } from "../../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../../cluster/paths";
 import { permissionName, kubePermissions, type KubePermission } from "../../../cluster/permission";
 import type { PodView } from "../../../cluster/readWorkload";
+import { readSetNodeId } from "../../../release/values/raftLayer";
 import { migrationMethod } from "../../../config/migrationMethod";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { record } from "../../../openbao/openBaoStatus";
@@ -141,7 +142,7 @@ async function planned(
     set,
     values: effectiveValues(release),
     raftConfig: await raftConfig,
-    keepsNodeId: keepsStore,
+    setNodeId: await readSetNodeId(kube, config, { keepsStore }),
   };
   return { writes: await raft.derivedWrites(kube, source), ...failure };
 }

@@ -8,10 +8,12 @@ import {
   configOf,
   JOURNAL,
   journalOf,
+  NS,
   RELEASE,
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { withTransitMount } from "../checks/planted/clientHazards";
 
 const CONFIG = configOf(NONE);
 const nodeConfig = (storage = "", rest = "") =>
@@ -77,6 +79,27 @@ for (const mode of ["standalone", "ha"])
       assert.doesNotMatch(await statusAt("network"), /disable_standby_reads/);
       fixture.kube.put(JOURNAL, journalOf(["rollback-resume", "done"], ["rollback-flux", "done"]));
       assert.doesNotMatch(await statusAt("land"), /disable_standby_reads/);
+    });
+
+    it("asks for the node's id to be saved by hand if no Job can mount its volume", async () => {
+      const alone = (id: string) =>
+        bareNode(mode, nodeConfig(`  node_id = "${id}"\n`)).patch(
+          `${NS}/persistentvolumeclaims/data-openbao-0`,
+          { spec: { accessModes: ["ReadWriteOncePod"] } },
+        );
+      assert.deepEqual(await complaints(alone("first")), ["data-claim-shared: ReadWriteOncePod"]);
+      for (const id of ["HOSTNAME", "openbao-0"]) assert.deepEqual(await complaints(alone(id)), []);
+    });
+
+    it("still warns of cached transit keys while only the ConfigMap has disabled the cache", async () => {
+      const fixture = withTransitMount(bareNode(mode, nodeConfig("", "disable_cache = true\n")));
+      const outcomeAfter = async (step: "failover-drill" | "restart-nodes") => {
+        fixture.kube.put(JOURNAL, journalOf(["prepare-node", "done", { hasCache: true }], [step, "done"]));
+        const { rows } = (await fixture.gate(CONFIG)).report;
+        return rows.find(({ check }) => check.id === "transit-cache")!.judgement.found;
+      };
+      assert.match(await outcomeAfter("failover-drill"), /caches the transit keys/);
+      assert.match(await outcomeAfter("restart-nodes"), /the cache is disabled/);
     });
 
     it("refuses a node whose id would change at its next restart", async () => {
