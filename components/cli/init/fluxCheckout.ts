@@ -2,8 +2,8 @@
 import { committedTexts } from "../../checkout/changeSet";
 import { findReaders } from "../../checkout/readers/findReaders";
 import { readReleaseDocument, type DescribedRelease } from "../../checkout/releaseDocument";
+import { at } from "../../cluster/fields";
 import type { LiveInstallation } from "../../release/liveInstallation";
-import { selectsChart } from "../../release/flux/fluxChart";
 import { helmReleaseOf } from "../../release/release";
 import { LandRefusal } from "../../run/landRefusal";
 import { filesContaining } from "./cloneSearch";
@@ -42,7 +42,9 @@ export async function findHelmReleaseFile(checkout: string, here: LiveInstallati
 /** A patch of the HelmRelease has the same kind and name, so the chart tells them apart. */
 function definesRelease(file: string, text: string, release: DescribedRelease): boolean {
   try {
-    return selectsChart(readReleaseDocument(text, file, release).object);
+    const spec = at(readReleaseDocument(text, file, release).object, "spec");
+    const chart = at(spec, "chartRef") ?? at(spec, "chart", "kind") ?? at(spec, "chart", "spec", "chart");
+    return chart !== undefined;
   } catch (error) {
     if (error instanceof LandRefusal) return false;
     throw error;

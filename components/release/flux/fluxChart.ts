@@ -5,14 +5,6 @@ import { plainVersion } from "../../text/version";
 import type { Release } from "../release";
 import type { SourceRef } from "./fluxSources";
 
-/** Returns true if the manifest selects a chart. A patch of a HelmRelease as a rule does not. */
-export function selectsChart(manifest: unknown): boolean {
-  const spec = at(manifest, "spec");
-  return (
-    (at(spec, "chartRef") ?? at(spec, "chart", "kind") ?? at(spec, "chart", "spec", "chart")) !== undefined
-  );
-}
-
 /** Returns the chart that the HelmRelease asks for. The version is empty if the HelmRelease does not show it. */
 export function requestedChart(helmRelease: unknown): Release["chart"] {
   const [chart, chartRef] = [at(helmRelease, "spec", "chart"), at(helmRelease, "spec", "chartRef")];
