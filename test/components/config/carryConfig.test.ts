@@ -36,7 +36,7 @@ describe("the config of the migration methods", () => {
     assert.deepEqual(faults({ carry: "none", snapshot: { ...snapshot, from: "file" } }), ["snapshot.from"]);
   });
 
-  it("is refused if it sets rollback with carry: none, or sets cleanup for methods that keep no file storage (F67)", () => {
+  it("is refused if it discards the writes with carry: none, or sets cleanup for methods that keep no file storage (F67)", () => {
     const cleanup = { fileData: "data-openbao-0" };
     const reseed = { discard: ["x"] };
     assert.deepEqual(faults({ carry: "none", snapshot, rollback: true }), ["rollback"]);
@@ -50,8 +50,9 @@ describe("the config of the migration methods", () => {
       assert.deepEqual(faults({ ...values, stage: "land", git, cleanup }), ["cleanup"]);
     }
     assert.deepEqual(faults({ rollback: true }), []);
+    assert.equal(parseOptions(["--carry", "none", "--rollback", "cutover"]).rollbackMode, "one-node");
     assert.throws(
-      () => parseOptions(["--carry", "none", "--rollback", "cutover"]),
+      () => parseOptions(["--carry", "restore", "--rollback", "cutover"]),
       /only a migration from file storage/,
     );
   });

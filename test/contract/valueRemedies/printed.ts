@@ -114,7 +114,14 @@ export const PRINTED: readonly PrintedRemedy[] = [
   {
     file: "checks/storage/storeRemedies",
     title: "standalone-on-raft",
-    remedy: (config, state) => haSteps({ joins: [], registration: false }, config, state),
+    remedy: (config, state) => {
+      // The later instructions edit the text of the server config.
+      const parts = haSteps({ joins: [], registration: false }, config, state);
+      return parts.slice(
+        0,
+        parts.findIndex((part) => typeof part === "string" && part.startsWith("2. ")),
+      );
+    },
     affects: HA_MODE,
   },
   {

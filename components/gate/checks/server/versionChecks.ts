@@ -68,7 +68,9 @@ export const versionChecks: readonly Check[] = [
     remedy: (config, _now, state) => [
       state !== undefined && hasValuesAheadOfStop(state)
         ? `Correct ${VALUES.raftConfig} in the Helm values. Do not restart the server.`
-        : `Correct ${state?.method.keepsStore === true && !isStandalone(state, config) ? VALUES.raftConfig : VALUES.standaloneConfig} in the Helm values.`,
+        : state?.method.keepsStore === true && !isStandalone(state, config)
+          ? `Correct ${VALUES.raftConfig} in the Helm values.`
+          : `Correct ${VALUES.standaloneConfig} in the Helm values.`,
       "If the setting is in an additional config file, correct it there.",
       applyValues(config),
     ],

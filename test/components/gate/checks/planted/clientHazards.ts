@@ -1,4 +1,4 @@
-import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { FILE, started } from "./configHazards";
 import { server } from "./hazardParts";
@@ -39,7 +39,7 @@ export const clientHazards: readonly PlantedHazard[] = [
     check: "standby-reads",
     title: "a source on Raft whose config lacks disable_standby_reads (F112)",
     fixture: soleRaftFixture,
-    config: NONE,
+    config: RESTORE,
     plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("disable_standby_reads = true", "")),
     found: /on Raft already, and its config lacks disable_standby_reads/,
   },

@@ -1,4 +1,4 @@
-import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import {
   base64,
   NS,
@@ -116,7 +116,7 @@ export const configHazards: readonly PlantedHazard[] = [
   {
     check: "audit-same-text",
     title: "a source on Raft whose audit log's path contains the pod's name (F36)",
-    config: NONE,
+    config: RESTORE,
     fixture: soleRaftFixture,
     plant: (fixture) =>
       rendered(

@@ -11,6 +11,7 @@ export const OF_THE_RELEASE: readonly string[] = [
   "resumed-by-git",
   "server-config",
   "values-from",
+  "values-from-secret",
   "values-preserved",
   "values-match-store",
   "values-written-win",

@@ -8,6 +8,7 @@ import {
   raftConfig,
   rendered,
   RESEED,
+  RESTORE,
   soleRaftFixture,
 } from "../../../../support/fixtures/carryFixtures";
 import {
@@ -76,7 +77,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "raft-join",
     title: "a source on Raft whose retry_join names no server (I29)",
-    config: NONE,
+    config: RESTORE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, raftConfig("")),
     found: /retry_join names nobody/,
@@ -84,7 +85,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "raft-join",
     title: "a source on Raft whose followers would join through the Service (I30)",
-    config: NONE,
+    config: RESTORE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, raftConfig(joining("openbao.openbao.svc"))),
     found: /retry_join names openbao\.openbao\.svc/,
@@ -92,7 +93,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "raft-join",
     title: "a source on Raft whose retry_join address is a variable (I29)",
-    config: NONE,
+    config: RESTORE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, raftConfig(joining("${LEADER}"))),
     found: /retry_join names \?/,
@@ -111,7 +112,7 @@ export const methodHazards: readonly PlantedHazard[] = [
   {
     check: "raft-node-names",
     title: "a source on Raft whose config gives every pod the same node_id (I15)",
-    config: NONE,
+    config: RESTORE,
     fixture: soleRaftFixture,
     plant: (fixture) => rendered(fixture, RAFT_CONFIG.replace("path =", 'node_id = "node1"\n  path =')),
     found: /^node_id "node1" for every pod$/,

@@ -43,6 +43,7 @@ export const sourceHazards: readonly PlantedHazard[] = [
     config: NONE,
     plant: () => undefined,
     found: /storage "file"/,
+    beside: ["server-config"],
   },
   {
     check: "carry-fits-storage",

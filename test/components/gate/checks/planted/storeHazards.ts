@@ -1,4 +1,4 @@
-import { NONE } from "../../../../support/fixtures/carryFixtures";
+import { RESTORE } from "../../../../support/fixtures/carryFixtures";
 import { BATCH, NS } from "../../../../support/fixtures/gateFixture";
 import {
   cronJobOf,
@@ -26,7 +26,7 @@ export const storeHazards: readonly PlantedHazard[] = [
   {
     check: "standalone-on-raft",
     title: "a server on Raft in mode standalone (I29)",
-    config: NONE,
+    config: RESTORE,
     fixture: standaloneOnRaft,
     plant: () => undefined,
     found: /^server\.standalone\.config has storage "raft"$/,

@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { kubectl } from "../../../../../components/config/commands";
 import { commandsOf } from "../../../../../components/config/remedy";
-import { resolveRemedy } from "../../../../../components/gate/checks/check";
-import { methodChecks } from "../../../../../components/gate/checks/server/methodChecks";
 import { blocks } from "../../../../../components/gate/report";
 import { PLACEHOLDER } from "../../../../../components/openbao/keys/keySecret";
 import {
   claimed,
   FROM_FILE,
   NONE,
+  RESTORE,
   noted,
   RAFT_CONFIG,
   rendered,
@@ -65,11 +64,11 @@ describe("the gate, for migration methods other than migrate", () => {
   it("prints the command that saves a shared node id on the volume (I15)", async () => {
     const fixture = soleRaftFixture();
     rendered(fixture, RAFT_CONFIG.replace("path =", 'node_id = "node1"\n  path ='));
-    const check = methodChecks.find(({ id }) => id === "raft-node-names")!;
-    const state = await fixture.readState(configOf(NONE));
+    const row = (await judge(fixture, RESTORE)).rows.find(({ check }) => check.id === "raft-node-names")!;
+    const script = 'printf %s "$0" > "$1/node-id"';
     assert.deepEqual(
-      commandsOf(resolveRemedy(check, configOf(NONE), "2030-01-01T00:00:00Z", state))[0],
-      kubectl(["exec", "openbao-0", "--", "sh", "-c", 'printf %s "$0" > /openbao/data/node-id', "node1"]),
+      commandsOf(row.remedy)[0],
+      kubectl(["exec", "openbao-0", "--", "sh", "-c", script, "node1", "/openbao/data"]),
     );
   });
 

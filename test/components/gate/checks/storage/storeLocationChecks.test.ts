@@ -4,7 +4,13 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { listAt } from "../../../../../components/cluster/fields";
-import { NONE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
+import {
+  NONE,
+  RESTORE,
+  RAFT_CONFIG,
+  rendered,
+  soleRaftFixture,
+} from "../../../../support/fixtures/carryFixtures";
 import { managedBy } from "../../../../support/fakes/fakeFields";
 import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 import { server, template } from "../planted/hazardParts";
@@ -170,8 +176,8 @@ describe("a store that is not at the top of the chart's data volume (F37)", () =
 });
 
 describe("a server on Raft in mode standalone (I29)", () => {
-  it("gives exactly one finding, which shows the config that mode ha needs", async () => {
-    const found = await gateFindings(standaloneOnRaft(NO_JOIN), NONE);
+  it("gives exactly one finding for the migration method restore, which shows the config that mode ha needs", async () => {
+    const found = await gateFindings(standaloneOnRaft(NO_JOIN), RESTORE);
     assert.deepEqual(idsOf(found), ["standalone-on-raft"]);
     assert.match(found, /leader_api_addr = "http:\/\/openbao-2\.openbao-internal[^]*service_registration/);
     assert.doesNotMatch(found, /flipped|carry none/);
@@ -188,7 +194,7 @@ describe("a server on Raft in mode standalone (I29)", () => {
     const fixture = standaloneOnRaft();
     fixture.kube.drop(RELEASE);
     const outcome = async () =>
-      (await gateRow(fixture, "standalone-on-raft", { ...NONE, delivery: "external" })).outcome;
+      (await gateRow(fixture, "standalone-on-raft", { ...RESTORE, delivery: "external" })).outcome;
     assert.equal(await outcome(), "FAIL");
     fixture.kube.put(`${NS}/services/openbao-active`, {});
     assert.equal(await outcome(), "PASS");
