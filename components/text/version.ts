@@ -34,6 +34,14 @@ export function isExact(chartVersion: string): boolean {
   return /^v?\d+\.\d+\.\d+(?:[-+]\S*)?$/.test(chartVersion);
 }
 
+/**
+ * Returns true if two versions of a chart name the same content. The build metadata counts, because Flux puts the commit
+ * or the digest of the chart's source there.
+ */
+export function isSameBuild(left: string, right: string): boolean {
+  return left.replace(/^v/, "") === right.replace(/^v/, "");
+}
+
 /** Returns the version without a leading "v" and without build metadata. */
 export function plainVersion(version: string): string {
   return version.replace(/^v/, "").replace(/\+.*$/, "");

@@ -9,7 +9,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { configMapsPath, podsPath, statefulSetsPath } from "../../cluster/paths";
 import { standaloneConfig } from "../../openbao/config/targetValues";
 import { clean } from "../../text/text";
-import { plainVersion } from "../../text/version";
+import { isSameBuild } from "../../text/version";
 import { deliveryInfo } from "../deliveryInfo";
 import { renderedConfig, renderedStorage, storageTypeIn } from "../liveRelease";
 import { effectiveValues, type Release, type ReleaseName } from "../release";
@@ -77,7 +77,7 @@ function describeChart(next: ChartId | "unchanged" | undefined): string {
 /** Returns true if this chart has already served the file storage with its own default for this value. */
 function hasRunWithDefault(next: ChartId, former: readonly FormerServer[], value: keyof Pins): boolean {
   const isSame = ({ name, version }: ChartId): boolean =>
-    name === next.name && plainVersion(version) === plainVersion(next.version);
+    name === next.name && isSameBuild(version, next.version);
   return former.some(({ chart, values }) => chart && isSame(chart) && !valueIn(values, value));
 }
 

@@ -2,7 +2,7 @@
 import { helmValues, pathOf, VALUES } from "../../chart/values";
 import { textAt } from "../../cluster/fields";
 import type { StepContext } from "../../run/step";
-import { plainVersion } from "../../text/version";
+import { isSameBuild } from "../../text/version";
 import { readLiveServer } from "../fileStorage/fileStoragePlan";
 import { tagInValues } from "../fileStorage/imageTags";
 import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins";
@@ -25,7 +25,7 @@ export async function keepImageTag(ctx: StepContext): Promise<void> {
   if (!wantsRaft(release) || tagInValues(effectiveValues(release)) !== undefined) return;
   const running = textAt(runningChart(requireHelmRelease(release)), "chartVersion") ?? release.chart.version;
   const next = await nextFluxChart(kube, input, release);
-  if (next !== undefined && plainVersion(next.version) === plainVersion(running)) return;
+  if (next !== undefined && isSameBuild(next.version, running)) return;
   const { tag } = await readLiveServer(kube, input);
   if (tag === undefined) return;
   ctx.log(`Flux may install another chart, so ${VALUES.imageTag} is set to ${tag} until Flux is resumed`);

@@ -2,7 +2,7 @@
 import type { ChartId } from "../../chart/defaults";
 import { numberAt, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
-import { isExact } from "../../text/version";
+import { isExact, plainVersion } from "../../text/version";
 import { ifForbidden } from "../ifForbidden";
 import { helmReleaseOf, type Release, type ReleaseName } from "../release";
 import { chartSource, runningChart } from "./fluxChart";
@@ -15,14 +15,32 @@ export async function nextFluxChart(
   of: ReleaseName,
   release: Release,
 ): Promise<ChartId | undefined> {
-  const running = runningChart(requireHelmRelease(release));
+  const helmRelease = requireHelmRelease(release);
+  const [running, asked] = [runningChart(helmRelease), release.chart.version];
   const name = textAt(running, "chartName") ?? release.chart.name;
-  if (isExact(release.chart.version)) return { name, version: release.chart.version };
-  const [fetched = "", digest = ""] = (await fetchedRevision(kube, of, release))?.split(/@?sha256:/) ?? [];
-  // Flux appends the beginning of an OCI artifact's digest to the version that it installs.
   const installed = textAt(running, "chartVersion") ?? "";
-  if (digest !== "" && installed.endsWith(`+${digest.slice(0, 12)}`)) return { name, version: installed };
-  return isExact(fetched) ? { name, version: fetched } : undefined;
+  const isFixed = isExact(asked) && !isChartInFolder(helmRelease);
+  const mayBeRebuilt = installed.includes("+") && plainVersion(installed) === plainVersion(asked);
+  if (isFixed && !mayBeRebuilt) return { name, version: asked };
+  const revision = await fetchedRevision(kube, of, release);
+  if (revision === undefined && isFixed) return { name, version: asked.includes("+") ? asked : installed };
+  const version = versionOf(revision ?? "", installed);
+  return version === undefined ? undefined : { name, version };
+}
+
+/** Flux ignores the version that the HelmRelease asks for if the chart is a folder of its source. */
+function isChartInFolder(helmRelease: unknown): boolean {
+  const kind = textAt(helmRelease, "spec", "chart", "spec", "sourceRef", "kind");
+  return kind === "GitRepository" || kind === "Bucket";
+}
+
+/** Returns the version under which Flux installs an artifact. It appends the beginning of an OCI digest, unless that is turned off. */
+function versionOf(revision: string, installed: string): string | undefined {
+  const [fetched = "", digest] = revision.split(/@?sha256:/);
+  const build = digest && /\+[\da-f]{12}$/.test(installed) ? `+${digest.slice(0, 12)}` : undefined;
+  if (build !== undefined && installed.endsWith(build)) return installed;
+  if (!isExact(fetched)) return undefined;
+  return build === undefined ? fetched : plainVersion(fetched) + build;
 }
 
 /** Returns the revision of the source's artifact, if the source has caught up with what the HelmRelease asks for. */
@@ -36,7 +54,10 @@ async function fetchedRevision(
   if (typeof ref !== "object") return undefined;
   const source = (await findSource(kube, ref).catch(ifForbidden(undefined)))?.object;
   // Flux does not update the source that it has created while the HelmRelease is suspended.
-  const asked = textAt(source, "spec", "version") ?? textAt(source, "spec", "ref", "semver");
+  const asked =
+    textAt(source, "spec", "version") ??
+    textAt(source, "spec", "ref", "semver") ??
+    textAt(source, "spec", "ref", "tag")?.replace("_", "+");
   const isOutdated = release.chart.version !== "" && asked !== release.chart.version;
   const isObserved = numberAt(source, "status", "observedGeneration") === source?.metadata?.generation;
   return isObserved && !isOutdated ? source?.status?.artifact?.revision : undefined;

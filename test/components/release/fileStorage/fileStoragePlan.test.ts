@@ -54,6 +54,14 @@ describe("a return to file storage with values that leave the config and the ima
     assert.deepEqual(fixture.values, {});
   });
 
+  it("does not rely on the defaults of a chart from Git that has the same version and another commit", async () => {
+    const fixture = await new MovedChartFixture("rollback-values")
+      .fromGit("1.0.0+aaa", "1.0.0+bbb")
+      .swappedBack();
+    await fixture.run(rollbackValues);
+    assert.deepEqual([fixture.values, await faultOf(fixture), fixture.upgrades], [PINNED, undefined, 1]);
+  });
+
   it("replaces a config for PebbleDB and the tag 2.7.4 that somebody has added to the values", async () => {
     const fixture = await new MovedChartFixture("rollback-values").swappedBack();
     const server = { standalone: { config: PEBBLE_CONFIG }, image: { tag: "2.7.4" } };

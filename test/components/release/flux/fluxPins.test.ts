@@ -44,6 +44,16 @@ describe("Flux with a chart that changes during the pause (I12)", () => {
       assert.equal(valueIn(fixture.values, VALUES.imageTag), tag);
     });
 
+  for (const [built, tag] of [
+    ["1.0.0+aaa", undefined],
+    ["1.0.0+bbb", "2.6.6"],
+  ] as const)
+    it(`${tag ? "pins" : "does not pin"} the image if chart 1.0.0+aaa from Git is now ${built}`, async () => {
+      const fixture = new MovedChartFixture("replicas").fromGit("1.0.0+aaa", built);
+      await applyRelease(fixture.context, () => Promise.resolve(undefined));
+      assert.equal(valueIn(fixture.values, VALUES.imageTag), tag);
+    });
+
   it("stays paused after a rollback until Git has the config and the tag", async () => {
     const [fixture, git] = [await rolledBack("0.30.9"), { spec: {} }];
     followsGit(fixture, git);

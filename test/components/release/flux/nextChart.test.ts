@@ -28,8 +28,20 @@ describe("the chart with which Flux would upgrade the release", () => {
     assert.equal(await nextVersion(fixture), undefined);
   });
 
+  it("is the one that the source has built from Git, where Flux ignores the version that is asked for", async () => {
+    assert.equal(await nextVersion(new MovedChartFixture("stop").fromGit("1.0.0+aaa", "1.1.0")), "1.1.0");
+  });
+
+  it("is the installed build of an exact version if the source does not show another", async () => {
+    const fixture = new MovedChartFixture("stop");
+    const history = [{ status: "deployed", chartName: "openbao", chartVersion: "0.29.6+3" }];
+    fixture.kube.patch(RELEASE, { spec: { chart: { spec: { version: "0.29.6" } } }, status: { history } });
+    assert.equal(await nextVersion(fixture), "0.29.6+3");
+  });
+
   for (const [revision, version] of [
-    [`0.30.9@sha256:${"f".repeat(64)}`, "0.30.9"],
+    [`0.30.9@sha256:${"f".repeat(64)}`, "0.30.9+ffffffffffff"],
+    [`0.29.6@sha256:${"f".repeat(64)}`, "0.29.6+ffffffffffff"],
     [DIGEST, "0.29.6+0123456789ab"],
     [`latest@sha256:${"f".repeat(64)}`, undefined],
   ] as const)
