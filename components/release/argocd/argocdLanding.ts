@@ -21,7 +21,7 @@ import { isEntryOf } from "../../cluster/journal";
 import { docsPath } from "../../config/commands";
 import { UNLESS_SHARED } from "../deliveryAdvice";
 import { askForPins } from "../fileStorage/askForPins";
-import { readLiveServer } from "../fileStorage/fileStoragePlan";
+import { readLiveServer } from "../fileStorage/liveServer";
 
 const NEW_DEFAULTS =
   "If the diff selects another storage, or OpenBao 2.7 or later, do not sync yet. A newer chart has these defaults, and the server would not open its files.";

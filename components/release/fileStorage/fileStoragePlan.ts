@@ -2,21 +2,20 @@
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
 // which of the two have to be set explicitly so that the release starts the server on its file storage.
 import { defaultsToFileStorage, type ChartId } from "../../chart/defaults";
-import { configMapName } from "../../chart/objects";
 import { valueIn, VALUES } from "../../chart/values";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { configMapsPath, podsPath, statefulSetsPath } from "../../cluster/paths";
+import { podsPath } from "../../cluster/paths";
 import { standaloneConfig } from "../../openbao/config/targetValues";
 import { clean } from "../../text/text";
 import { isSameBuild } from "../../text/version";
 import { deliveryInfo } from "../deliveryInfo";
-import { renderedConfig, renderedStorage, storageTypeIn } from "../liveRelease";
+import { storageTypeIn } from "../liveRelease";
 import { effectiveValues, type Release, type ReleaseName } from "../release";
 import { copiedServers, recordedServers, type FormerServer } from "./formerServers";
 import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags";
+import { readLiveServer } from "./liveServer";
 import { pinsOf, type Pins } from "./pins";
-import { configValue } from "../../openbao/config/configValue";
 
 export interface FileStoragePlan {
   /** Names the chart that the next apply uses, for a message. */
@@ -79,32 +78,4 @@ function hasRunWithDefault(next: ChartId, former: readonly FormerServer[], value
   const isSame = ({ name, version }: ChartId): boolean =>
     name === next.name && isSameBuild(version, next.version);
   return former.some(({ chart, values }) => chart && isSame(chart) && !valueIn(values, value));
-}
-
-/** What the live ConfigMap and StatefulSet give to the server's next pod. */
-export interface LiveServer {
-  readonly storage: string | undefined;
-  readonly tag: string | undefined;
-  /** The Helm value for the server's config, if that selects file storage. */
-  readonly fileConfig: string | undefined;
-  /** Says why that pod would not open the file storage, as a clause. */
-  readonly fault: string | undefined;
-}
-
-export async function readLiveServer(kube: KubeReader, name: ReleaseName): Promise<LiveServer> {
-  const [configMap, statefulSet] = await Promise.all([
-    kube.find<KubeObject>(configMapsPath(name.namespace, configMapName(name.release))),
-    kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
-  ]);
-  const [storage, tag] = [configMap && renderedStorage(configMap), serverTag(statefulSet)];
-  const fileConfig = configMap && storage === "file" ? configValue(renderedConfig(configMap)) : undefined;
-  return { storage, tag, fileConfig, fault: faultOf(storage, tag) };
-}
-
-function faultOf(storage: string | undefined, tag: string | undefined): string | undefined {
-  if (storage === undefined) return "the server's ConfigMap has no storage that this program can read";
-  if (storage !== "file") return `the server's ConfigMap selects storage "${clean(storage)}"`;
-  return isAfterFileStorage(tag)
-    ? `the StatefulSet has OpenBao ${clean(tag ?? "")}, which has no file storage`
-    : undefined;
 }

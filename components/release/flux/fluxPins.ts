@@ -3,7 +3,7 @@ import { helmValues, pathOf, VALUES } from "../../chart/values";
 import { textAt } from "../../cluster/fields";
 import type { StepContext } from "../../run/step";
 import { isSameBuild } from "../../text/version";
-import { readLiveServer } from "../fileStorage/fileStoragePlan";
+import { readLiveServer } from "../fileStorage/liveServer";
 import { tagInValues } from "../fileStorage/imageTags";
 import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../fileStorage/pins";
 import { effectiveValues, ownValues, wantsRaft, type Release } from "../release";

@@ -33,7 +33,8 @@ import { reconcileKustomization } from "./gitRun";
 import { isDisabled, isResourceSet } from "./resourceSet";
 import { NotMerged } from "../../run/awaitedMerge";
 import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values";
-import { planFileStorage, readLiveServer } from "../fileStorage/fileStoragePlan";
+import { planFileStorage } from "../fileStorage/fileStoragePlan";
+import { readLiveServer } from "../fileStorage/liveServer";
 import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins";
 import { addPins, removePins } from "./fluxPins";
 

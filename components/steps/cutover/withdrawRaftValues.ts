@@ -16,7 +16,7 @@ import { rendersRaft } from "../../server/renderedConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { convergeRelease } from "../convergeRelease";
 import { isGoingDown } from "./applyRaftValues";
-import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { readLiveServer } from "../../release/fileStorage/liveServer";
 import { askForPins } from "../../release/fileStorage/askForPins";
 
 const REVERT_VALUES =

@@ -15,7 +15,7 @@ import { wasFileConfigRestored } from "../../release/pause/fileConfig";
 import { hasNodeId, readServerState } from "../../server/serverState";
 import { addedServiceValues, serviceLayer } from "../../release/values/serviceValues";
 import { merged } from "../../release/values/mergeValues";
-import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { readLiveServer } from "../../release/fileStorage/liveServer";
 import { askForPins } from "../../release/fileStorage/askForPins";
 import { releaseStatefulSetFields } from "../../release/pause/pauseSecret";
 

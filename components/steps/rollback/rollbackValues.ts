@@ -7,7 +7,7 @@ import { isLeftResumed } from "../../release/applyRelease";
 import { convergeRelease } from "../convergeRelease";
 import { originalValues } from "../../release/values/originalValues";
 import { isPaused } from "../../release/pause/pauseRecord";
-import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { readLiveServer } from "../../release/fileStorage/liveServer";
 import {
   Refused,
   type Step,

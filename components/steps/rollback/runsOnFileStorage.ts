@@ -1,5 +1,5 @@
 import type { StepContext } from "../../run/step";
-import { readLiveServer } from "../../release/fileStorage/fileStoragePlan";
+import { readLiveServer } from "../../release/fileStorage/liveServer";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
 import type { ServerState } from "../../server/serverState";
 

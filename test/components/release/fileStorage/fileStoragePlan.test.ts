@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parse } from "yaml";
 import { at } from "../../../../components/cluster/fields";
-import { readLiveServer } from "../../../../components/release/fileStorage/fileStoragePlan";
+import { readLiveServer } from "../../../../components/release/fileStorage/liveServer";
 import { keepFileConfig } from "../../../../components/release/pause/fileConfig";
 import { helmDelivery } from "../../../../components/release/helm/helmDelivery";
 import { raftLayer } from "../../../../components/release/values/raftLayer";

@@ -1,0 +1,37 @@
+import { configMapName } from "../../chart/objects";
+import type { KubeReader } from "../../cluster/kubeClient";
+import type { KubeObject } from "../../cluster/kubeObject";
+import { configMapsPath, statefulSetsPath } from "../../cluster/paths";
+import { configValue } from "../../openbao/config/configValue";
+import { clean } from "../../text/text";
+import { renderedConfig, renderedStorage } from "../liveRelease";
+import type { ReleaseName } from "../release";
+import { isAfterFileStorage, serverTag } from "./imageTags";
+
+/** What the live ConfigMap and StatefulSet give to the server's next pod. */
+export interface LiveServer {
+  readonly storage: string | undefined;
+  readonly tag: string | undefined;
+  /** The Helm value for the server's config, if that selects file storage. */
+  readonly fileConfig: string | undefined;
+  /** Says why that pod would not open the file storage, as a clause. */
+  readonly fault: string | undefined;
+}
+
+export async function readLiveServer(kube: KubeReader, name: ReleaseName): Promise<LiveServer> {
+  const [configMap, statefulSet] = await Promise.all([
+    kube.find<KubeObject>(configMapsPath(name.namespace, configMapName(name.release))),
+    kube.find<KubeObject>(`${statefulSetsPath(name.namespace)}/${name.release}`),
+  ]);
+  const [storage, tag] = [configMap && renderedStorage(configMap), serverTag(statefulSet)];
+  const fileConfig = configMap && storage === "file" ? configValue(renderedConfig(configMap)) : undefined;
+  return { storage, tag, fileConfig, fault: faultOf(storage, tag) };
+}
+
+function faultOf(storage: string | undefined, tag: string | undefined): string | undefined {
+  if (storage === undefined) return "the server's ConfigMap has no storage that this program can read";
+  if (storage !== "file") return `the server's ConfigMap selects storage "${clean(storage)}"`;
+  return isAfterFileStorage(tag)
+    ? `the StatefulSet has OpenBao ${clean(tag ?? "")}, which has no file storage`
+    : undefined;
+}
