@@ -35,6 +35,9 @@ export const FOLLOWER_NODES_CHECK = "nodes-for-replicas";
 /** The id of the gate's check for files that only the first server has, which the trial migration repeats. */
 export const OWN_FILES_CHECK = "files-on-volume";
 
+/** The id of the gate's check that the server can start on its file storage, which a rollback repeats before the stop. */
+export const WAY_BACK_CHECK = "rollback-version";
+
 interface Field<Schema extends z.ZodType = z.ZodType> {
   readonly schema: Schema;
   /** Takes the field's value from the config. A field without this function gets its value from the gate or the plan. */
@@ -151,6 +154,7 @@ const DECLARABLE = {
   nextStartWaived: waived(NEXT_START_CHECK),
   followerNodesWaived: waived(FOLLOWER_NODES_CHECK),
   ownFilesWaived: waived(OWN_FILES_CHECK),
+  wayBackWaived: waived(WAY_BACK_CHECK),
   discardEdits: field(texts, (config) => config.discardEdits),
   git: field(gitSchema.optional(), (config) => config.git),
   valuesFile: field(text, (config) => config.valuesFile),

@@ -2,7 +2,7 @@
 // brings another storage, and an OpenBao that cannot open the files. This module decides, before anything is applied,
 // which of the two have to be set explicitly so that the release starts the server on its file storage.
 import { defaultsToFileStorage, type ChartId } from "../../chart/defaults";
-import { valueIn, VALUES } from "../../chart/values";
+import { VALUES } from "../../chart/values";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { podsPath } from "../../cluster/paths";
@@ -12,7 +12,7 @@ import { isSameBuild } from "../../text/version";
 import { deliveryInfo } from "../deliveryInfo";
 import { storageTypeIn } from "../liveRelease";
 import { effectiveValues, type Release, type ReleaseName } from "../release";
-import { copiedServers, recordedServers, type FormerServer } from "./formerServers";
+import { formerServers, type FormerServer } from "./formerServers";
 import { isAfterFileStorage, serverTag, tagInValues } from "./imageTags";
 import { readLiveServer } from "./liveServer";
 import { pinsOf, type Pins } from "./pins";
@@ -37,7 +37,7 @@ export async function planFileStorage(
   const delivery = deliveryInfo(name);
   const [next, former, live, pod0] = await Promise.all([
     delivery.nextChart(kube, name, release),
-    delivery.readsValues ? recordedServers(kube, name, release) : copiedServers(kube, name),
+    formerServers(kube, name, release),
     readLiveServer(kube, name),
     kube.find<KubeObject>(`${podsPath(name.namespace)}/${name.release}-0`),
   ]);
@@ -51,18 +51,21 @@ export async function planFileStorage(
   const values = effectiveValues(release);
   const [config, tag] = [standaloneConfig(values), tagInValues(values)];
   // Stage land removes the user's own config in Git, and somebody may have applied that commit.
-  const isRemoved = live.storage === "raft" && standaloneConfig(former[0]?.values) !== undefined;
+  const isRemoved =
+    live.storage === "raft" && former[0]?.defaults?.includes(VALUES.standaloneConfig) === false;
   // A config for Raft is never replaced, because it may be that of a server whose data is on Raft.
   const needsConfig =
     config === undefined
       ? isRemoved || !hasGoodDefault(VALUES.standaloneConfig)
       : !["file", "raft", undefined].includes(storageTypeIn(config));
   const needsTag = tag === undefined ? !hasGoodDefault(VALUES.imageTag) : isAfterFileStorage(tag);
-  const knownTags = [live.tag, serverTag(pod0), former[0]?.tag];
+  const knownTags = [live.tag, serverTag(pod0), ...former.map((one) => one.tag)];
   return {
     chart: describeChart(next),
     pins: {
-      ...(needsConfig && { [VALUES.standaloneConfig]: former[0]?.config ?? live.fileConfig }),
+      ...(needsConfig && {
+        [VALUES.standaloneConfig]: former.find((one) => one.config)?.config ?? live.fileConfig,
+      }),
       ...(needsTag && { [VALUES.imageTag]: knownTags.find((one) => one && !isAfterFileStorage(one)) }),
     },
   };
@@ -77,5 +80,5 @@ function describeChart(next: ChartId | "unchanged" | undefined): string {
 function hasRunWithDefault(next: ChartId, former: readonly FormerServer[], value: keyof Pins): boolean {
   const isSame = ({ name, version }: ChartId): boolean =>
     name === next.name && isSameBuild(version, next.version);
-  return former.some(({ chart, values }) => chart && isSame(chart) && !valueIn(values, value));
+  return former.some(({ chart, defaults }) => chart && isSame(chart) && defaults?.includes(value));
 }

@@ -1,5 +1,5 @@
-// Finds out how the server was set up while it ran on file storage. Helm's history shows that if the release's values
-// can be read. Otherwise step stop has kept a copy of the server's config.
+// Finds out how the server was set up while it ran on file storage. If the release's values can be read, Helm's history
+// and the record of the pause show that. Otherwise step stop has kept a copy of the server's config, or the user supplies it.
 import type { ChartId } from "../../chart/defaults";
 import { configMapName } from "../../chart/objects";
 import { nameOf, textAt } from "../../cluster/fields";
@@ -7,6 +7,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { configValue } from "../../openbao/config/configValue";
 import { standaloneConfig } from "../../openbao/config/targetValues";
+import { deliveryInfo } from "../deliveryInfo";
 import { ifForbidden } from "../ifForbidden";
 import { renderedConfig, renderedStorage } from "../liveRelease";
 import { keptFileConfig } from "../pause/fileConfig";
@@ -14,22 +15,36 @@ import { recordedRelease } from "../record/helmName";
 import { helmRecord, helmRevisions, type HelmRecord } from "../record/helmRecord";
 import { objectsOf } from "../record/manifestObjects";
 import { chartValues, wantsRaft, type Release, type ReleaseName } from "../release";
+import { serverAtPause } from "./fileServerRecord";
 import { isAfterFileStorage, serverTag } from "./imageTags";
+import { leftToChart } from "./pins";
+import { suppliedServer } from "./suppliedServer";
 
 export interface FormerServer {
   /** The Helm value from which the chart renders the server's config. */
-  readonly config: ServerConfig;
+  readonly config?: ServerConfig | undefined;
   readonly tag?: string | undefined;
-  /** The chart and the user's values for it, if Helm has recorded them. */
+  /** The chart, and the names of the values that were left to its defaults, if those are known. */
   readonly chart?: ChartId;
-  readonly values?: Readonly<Record<string, unknown>>;
+  readonly defaults?: readonly string[];
+}
+
+/** Returns what is known about the server on file storage, the most reliable first. */
+export async function formerServers(
+  kube: KubeReader,
+  name: ReleaseName,
+  release: Release,
+): Promise<FormerServer[]> {
+  return deliveryInfo(name).readsValues
+    ? [...(await recordedServers(kube, name, release)), ...serverAtPause(release)]
+    : [...(await copiedServers(kube, name)), await suppliedServer(kube, name)];
 }
 
 /** Each revision has to be parsed, and Helm can be told to keep all of them. */
 const MOST_REVISIONS = 5;
 
 /** Returns the revisions of the release that could run on file storage, newest first. */
-export async function recordedServers(
+async function recordedServers(
   kube: KubeReader,
   name: ReleaseName,
   release: Release,
@@ -64,11 +79,12 @@ function serverIn(name: ReleaseName, recorded: HelmRecord): FormerServer[] {
     name: textAt(recorded.chart, "metadata", "name") ?? "",
     version: textAt(recorded.chart, "metadata", "version") ?? "",
   };
-  return [{ config: standaloneConfig(values) ?? configValue(renderedConfig(configMap)), tag, chart, values }];
+  const config = standaloneConfig(values) ?? configValue(renderedConfig(configMap));
+  return [{ config, tag, chart, defaults: leftToChart(values) }];
 }
 
 /** Returns the server whose config was copied into the pause Secret, if there is such a copy. */
-export async function copiedServers(kube: KubeReader, name: ReleaseName): Promise<FormerServer[]> {
+async function copiedServers(kube: KubeReader, name: ReleaseName): Promise<FormerServer[]> {
   const configMap = await keptFileConfig(kube, name);
   return configMap === undefined ? [] : [{ config: configValue(renderedConfig(configMap)) }];
 }

@@ -38,6 +38,15 @@ export function runningChart(helmRelease: unknown): unknown {
   return history.find((one) => textAt(one, "status") === "deployed") ?? history[0];
 }
 
+/** Returns the chart that runs, or the one that the HelmRelease asks for if it has no history. */
+export function installedChart(helmRelease: unknown): Release["chart"] {
+  const [running, asked] = [runningChart(helmRelease), requestedChart(helmRelease)];
+  return {
+    name: textAt(running, "chartName") ?? asked.name,
+    version: textAt(running, "chartVersion") ?? asked.version,
+  };
+}
+
 /**
  * Returns the source object from which Flux takes the chart. Returns undefined if Flux has not created it yet, which it
  * does before it first installs the release.

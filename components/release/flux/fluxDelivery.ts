@@ -36,6 +36,8 @@ import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
 import type { ApplyMethod } from "../edits/afterApply";
 import { fixedByPostRenderer } from "./postRenderers";
+import { fileServerRecord } from "../fileStorage/fileServerRecord";
+import { installedChart } from "./fluxChart";
 import { kubectl } from "../../config/commands";
 
 /**
@@ -175,6 +177,7 @@ async function pauseRelease(ctx: StepContext, release: Release): Promise<void> {
         // keep a record that the user's later changes have made outdated.
         [UPGRADE_ANNOTATION]: JSON.stringify(upgradeWithoutPause(helmRelease)),
         ...valuesRecord(release, ctx.input.method),
+        ...(await fileServerRecord(ctx, release, installedChart(helmRelease))),
         ...ownersRecord(helmRelease),
         [RECONCILE]: "disabled",
         [APPLYING_ANNOTATION]: null,

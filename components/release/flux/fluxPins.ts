@@ -1,6 +1,5 @@
 // Adds and removes the HelmRelease's values that stand in for the defaults of a chart that has changed during the pause.
 import { helmValues, pathOf, VALUES } from "../../chart/values";
-import { textAt } from "../../cluster/fields";
 import type { StepContext } from "../../run/step";
 import { isSameBuild } from "../../text/version";
 import { readLiveServer } from "../fileStorage/liveServer";
@@ -9,7 +8,7 @@ import { hasPins, PINS_ANNOTATION, pinsOf, pinsRecord, type Pins } from "../file
 import { effectiveValues, ownValues, wantsRaft, type Release } from "../release";
 import { readRelease, releasePath } from "../releaseReader";
 import { restorePatch } from "../values/originalValues";
-import { runningChart } from "./fluxChart";
+import { installedChart } from "./fluxChart";
 import { fluxRelease, requireHelmRelease, type HelmRelease } from "./helmRelease";
 import { nextFluxChart } from "./nextChart";
 import { ownChart } from "./ownChart";
@@ -23,7 +22,7 @@ export async function keepImageTag(ctx: StepContext): Promise<void> {
   if (input.method.startsEmpty) return;
   const release = await readRelease(kube, input);
   if (!wantsRaft(release) || tagInValues(effectiveValues(release)) !== undefined) return;
-  const running = textAt(runningChart(requireHelmRelease(release)), "chartVersion") ?? release.chart.version;
+  const running = installedChart(requireHelmRelease(release)).version;
   const next = await nextFluxChart(kube, input, release);
   if (next !== undefined && isSameBuild(next.version, running)) return;
   const { tag } = await readLiveServer(kube, input);

@@ -33,6 +33,7 @@ import { reconcileKustomization } from "./gitRun";
 import { isDisabled, isResourceSet } from "./resourceSet";
 import { NotMerged } from "../../run/awaitedMerge";
 import { helmValues, pathOf, VALUES, type HelmValues } from "../../chart/values";
+import { FILE_SERVER_ANNOTATION } from "../fileStorage/fileServerRecord";
 import { planFileStorage } from "../fileStorage/fileStoragePlan";
 import { readLiveServer } from "../fileStorage/liveServer";
 import { askToKeepPins, ChartHasChanged, hasPins, knownPins, namePins, showPins } from "../fileStorage/pins";
@@ -59,7 +60,12 @@ export async function resumeFromGit(
   else if (isAppliedByResourceSet(release)) await resumeResourceSets(ctx, before, patched);
   await keepFileStorage(ctx, patched);
   const patch = unpausePatch(before[path]);
-  const annotations = { ...patch.metadata.annotations, [VALUES_ANNOTATION]: null, ...requestNow() };
+  const annotations = {
+    ...patch.metadata.annotations,
+    [VALUES_ANNOTATION]: null,
+    [FILE_SERVER_ANNOTATION]: null,
+    ...requestNow(),
+  };
   await ctx.kube.mergePatch(path, { ...patch, metadata: { annotations } });
 }
 

@@ -5,7 +5,7 @@ import type { KubeReader } from "../../cluster/kubeClient";
 import { isExact, plainVersion } from "../../text/version";
 import { ifForbidden } from "../ifForbidden";
 import { helmReleaseOf, type Release, type ReleaseName } from "../release";
-import { chartSource, runningChart } from "./fluxChart";
+import { chartSource, installedChart } from "./fluxChart";
 import { findSource } from "./fluxSources";
 import { requireHelmRelease } from "./helmRelease";
 
@@ -16,9 +16,7 @@ export async function nextFluxChart(
   release: Release,
 ): Promise<ChartId | undefined> {
   const helmRelease = requireHelmRelease(release);
-  const [running, asked] = [runningChart(helmRelease), release.chart.version];
-  const name = textAt(running, "chartName") ?? release.chart.name;
-  const installed = textAt(running, "chartVersion") ?? "";
+  const [{ name, version: installed }, asked] = [installedChart(helmRelease), release.chart.version];
   const isFixed = isExact(asked) && !isChartInFolder(helmRelease);
   const mayBeRebuilt = installed.includes("+") && plainVersion(installed) === plainVersion(asked);
   if (isFixed && !mayBeRebuilt) return { name, version: asked };

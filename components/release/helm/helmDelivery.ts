@@ -18,6 +18,7 @@ import { untilApplied } from "../untilApplied";
 import { removeStrayObjects } from "../record/strayObjects";
 import { recordedEdits } from "../edits/recordedEdits";
 import { VALUES } from "../../chart/values";
+import { fileServerRecord } from "../fileStorage/fileServerRecord";
 import { askToKeepPins, pinnedValues, pinsOf } from "../fileStorage/pins";
 import { merged } from "../values/mergeValues";
 
@@ -68,6 +69,7 @@ export const helmDelivery: Delivery = {
     const annotations = {
       [PAUSED_ANNOTATION]: ctx.lease.holder,
       ...valuesRecord(release, ctx.input.method),
+      ...(await fileServerRecord(ctx, release, release.chart)),
       // Keep the revision that the first run recorded. Otherwise a second run would silently accept the
       // upgrades made in between.
       ...(release.annotations[REVISION_ANNOTATION] === undefined && {

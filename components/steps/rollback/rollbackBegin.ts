@@ -33,7 +33,7 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-const READS = ["nextPodWaived", "nextStartWaived", "rollbackMode"] as const;
+const READS = ["nextPodWaived", "nextStartWaived", "wayBackWaived", "rollbackMode"] as const;
 
 export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
   id: "rollback-begin",

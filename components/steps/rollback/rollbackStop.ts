@@ -41,6 +41,7 @@ const READS = [
   "trial",
   "nextPodWaived",
   "nextStartWaived",
+  "wayBackWaived",
   "discardEdits",
   "rollbackMode",
 ] as const;

@@ -7,13 +7,15 @@ import { ordinalOf } from "../../cluster/readWorkload";
 import { podsPath } from "../../cluster/paths";
 import { serverContainer } from "../../cluster/serverContainer";
 import { rollback, setConfig } from "../../config/commands";
+import type { RemedyPart } from "../../config/remedy";
 import type { RollbackMode } from "../../config/rollbackMode";
 import { standaloneConfig } from "../../openbao/config/targetValues";
 import { deliveryOf } from "../../release/deliveryOf";
 import { planFileStorage, type FileStoragePlan } from "../../release/fileStorage/fileStoragePlan";
 import { isAfterFileStorage, serverTag } from "../../release/fileStorage/imageTags";
 import { pinValues, setTemplateImage } from "../../release/fileStorage/pinValues";
-import { hasPins, namePins, showPins } from "../../release/fileStorage/pins";
+import { hasPins, namePins, showPins, type Pins } from "../../release/fileStorage/pins";
+import { howToSupply } from "../../release/fileStorage/suppliedServer";
 import { storageTypeIn } from "../../release/liveRelease";
 import { effectiveValues, type Release, type ReleaseName } from "../../release/release";
 import { Refused, type Obstacle, type StepContext } from "../../run/step";
@@ -24,6 +26,8 @@ import { mayReplacePods } from "../../cluster/updateStrategy";
 
 export interface WayBack extends FileStoragePlan {
   readonly obstacle: Obstacle | undefined;
+  /** True if the obstacle is known to fail the rollback, so that no waiver removes it. */
+  readonly isCertain: boolean;
 }
 
 export async function findWayBack(
@@ -36,15 +40,25 @@ export async function findWayBack(
     planFileStorage(kube, name, release),
     mode === "keep-writes" ? upgradedRaftPod(kube, name) : undefined,
   ]);
-  return { ...plan, obstacle: upgraded ? noDowngrade(upgraded) : valuesObstacle(name, release, plan) };
+  const certain = upgraded ? noDowngrade(upgraded) : raftConfigObstacle(name, release);
+  return {
+    ...plan,
+    obstacle: certain ?? unknownValues(name, release, plan),
+    isCertain: certain !== undefined,
+  };
 }
 
 /** @throws Refused if the server would not start on its file storage after the stop (I12) */
-export async function refuseUnlessWayBack(ctx: StepContext<"rollbackMode">): Promise<void> {
+export async function refuseUnlessWayBack(ctx: StepContext<"rollbackMode" | "wayBackWaived">): Promise<void> {
   const { kube, input } = ctx;
   const { release } = await readServerState(ctx);
-  const { obstacle } = await findWayBack(kube, input, release, input.rollbackMode ?? "discard-writes");
-  if (obstacle !== undefined)
+  const { obstacle, isCertain } = await findWayBack(
+    kube,
+    input,
+    release,
+    input.rollbackMode ?? "discard-writes",
+  );
+  if (obstacle !== undefined && (isCertain || input.wayBackWaived !== true))
     throw new Refused(`${obstacle.why}. Nothing was stopped`, "I12", obstacle.remedy);
 }
 
@@ -85,27 +99,35 @@ function noDowngrade(pod: ServerPod): Obstacle {
   };
 }
 
-/** With Argo CD, and with the user's own tool, values that this program cannot read may have what the plan lacks. */
-function valuesObstacle(
+function raftConfigObstacle(name: ReleaseName, release: Release): Obstacle | undefined {
+  const config = standaloneConfig(effectiveValues(release));
+  if (config === undefined || storageTypeIn(config) !== "raft") return undefined;
+  return {
+    why: `the server would not start on its file storage, because ${VALUES.standaloneConfig} has storage "raft"`,
+    remedy: howToSet(name, release, { [VALUES.standaloneConfig]: undefined }),
+  };
+}
+
+/** The user's own tool applies the values before the stop, and step rollback-ask-values checks what it has rendered. */
+function unknownValues(
   name: ReleaseName,
   release: Release,
   { chart, pins }: FileStoragePlan,
 ): Obstacle | undefined {
-  const delivery = deliveryOf(name);
-  if (!delivery.readsValues) return undefined;
-  const config = standaloneConfig(effectiveValues(release));
-  const selectsRaft = config !== undefined && storageTypeIn(config) === "raft";
-  const unknown = selectsRaft
-    ? { [VALUES.standaloneConfig]: undefined }
-    : Object.fromEntries(Object.entries(pins).filter(([, value]) => value === undefined));
-  if (!hasPins(unknown)) return undefined;
+  const unknown = Object.fromEntries(Object.entries(pins).filter(([, value]) => value === undefined));
+  const { readsValues, userAppliesValues } = deliveryOf(name);
+  if (userAppliesValues || !hasPins(unknown)) return undefined;
+  const lack = readsValues ? "Helm's history no longer shows" : "this program has no record of";
   return {
-    why: selectsRaft
-      ? `the server would not start on its file storage, because ${VALUES.standaloneConfig} has storage "raft"`
-      : `${chart} may not start the server on its file storage, and Helm's history no longer shows ${namePins(unknown)} from before the migration`,
-    remedy: [
-      ...showPins(name, unknown),
-      ...(delivery.howToEditRelease?.(name, release) ?? delivery.howToAddValues?.(name, release, {}) ?? []),
-    ],
+    why: `${chart} may not start the server on its file storage, and ${lack} ${namePins(unknown)} from before the migration`,
+    remedy: readsValues ? howToSet(name, release, unknown) : howToSupply(unknown),
   };
+}
+
+function howToSet(name: ReleaseName, release: Release, values: Pins): RemedyPart[] {
+  const delivery = deliveryOf(name);
+  return [
+    ...showPins(name, values),
+    ...(delivery.howToEditRelease?.(name, release) ?? delivery.howToAddValues?.(name, release, {}) ?? []),
+  ];
 }

@@ -35,6 +35,7 @@ import { keyPlaceNoun } from "../../../openbao/keys/keySource";
 import { hasKeyFileFault, NO_KEY_FILE } from "../keys/keyChecks";
 import { newestProof } from "../../../openbao/keys/unsealMethod";
 import { isFirstClaimReplaced } from "../../derived/replacedVolume";
+import { WAY_BACK_CHECK } from "../../../run/stepInput";
 import { waive } from "../../waivers";
 import { activePod } from "../../read/server/readServers";
 import { versionNumbers } from "../../../text/version";
@@ -332,7 +333,7 @@ export const rollbackChecks: readonly Check[] = [
   },
   // See openbao/openbao#2846; OpenBao's notice that file storage is deprecated.
   {
-    id: "rollback-version",
+    id: WAY_BACK_CHECK,
     stage: "rollback",
     rollbackModes: TO_FILE_STORAGE,
     hazard: {

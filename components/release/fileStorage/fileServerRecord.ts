@@ -1,0 +1,50 @@
+// Helm's history may be pruned before a rollback. So the pause of a release whose values can be read records how the server
+// runs on file storage, in an annotation beside that of the original values.
+import { z } from "zod";
+import type { ChartId } from "../../chart/defaults";
+import { VALUES } from "../../chart/values";
+import { containsCredential } from "../../openbao/config/targetValues";
+import type { StepContext } from "../../run/step";
+import { effectiveValues, wantsRaft, type Release } from "../release";
+import { readLiveServer } from "./liveServer";
+import { leftToChart } from "./pins";
+
+/** The number is the version of the format. */
+export const FILE_SERVER_ANNOTATION = "openbao-raft-migration/file-server-1";
+
+const recordSchema = z.object({
+  chart: z.object({ name: z.string(), version: z.string() }),
+  defaults: z.array(z.string()),
+  tag: z.string().optional(),
+  config: z.string().optional(),
+});
+
+type FileServer = z.output<typeof recordSchema>;
+
+/**
+ * Returns the annotation for the pause, or none unless the server is set up for file storage.
+ * @param chart the chart that has rendered the server
+ */
+export async function fileServerRecord(
+  { kube, input }: StepContext,
+  release: Release,
+  chart: ChartId,
+): Promise<Record<string, string>> {
+  if (input.method.keepsStore || wantsRaft(release)) return {};
+  const { fault, fileConfig, tag } = await readLiveServer(kube, input);
+  if (fault !== undefined || fileConfig === undefined) return {};
+  const defaults = leftToChart(effectiveValues(release));
+  // More people may read an annotation than the ConfigMap, or a Secret with the user's own config.
+  const isKept = defaults.includes(VALUES.standaloneConfig) && !containsCredential(fileConfig);
+  const server: FileServer = { chart, defaults, tag, ...(isKept && { config: fileConfig }) };
+  return { [FILE_SERVER_ANNOTATION]: JSON.stringify(server) };
+}
+
+/** Returns the recorded server, or none if the record is missing or invalid. */
+export function serverAtPause({ annotations }: Release): FileServer[] {
+  try {
+    return [recordSchema.parse(JSON.parse(annotations[FILE_SERVER_ANNOTATION] ?? ""))];
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,53 @@
+// During a pause, Argo CD applies no new commit. If this program has no record of the server on file storage, the user
+// therefore gives it the missing values through the pause Secret.
+import { VALUES } from "../../chart/values";
+import { textAt } from "../../cluster/fields";
+import type { KubeReader } from "../../cluster/kubeClient";
+import { kubectl } from "../../config/commands";
+import { snippetOf, type RemedyPart } from "../../config/remedy";
+import { versionNumbers } from "../../text/version";
+import { storageTypeIn } from "../liveRelease";
+import { PAUSE_SECRET, pauseSecretPath } from "../pause/pauseSecret";
+import type { ReleaseName } from "../release";
+import type { Pins } from "./pins";
+
+/** The keys of the pause Secret. Their number is the version of the format. */
+const [CONFIG_KEY, TAG_KEY] = ["former-config-1", "former-tag-1"];
+const PATCH_FILE = "former-server.yaml";
+
+/** Returns what the user has supplied. It leaves out a config for another storage, and a tag that names no version. */
+export async function suppliedServer(
+  kube: KubeReader,
+  { namespace }: ReleaseName,
+): Promise<{ config?: string; tag?: string }> {
+  const secret = await kube.find(pauseSecretPath(namespace));
+  const read = (key: string): string => Buffer.from(textAt(secret, "data", key) ?? "", "base64").toString();
+  const [config, tag] = [read(CONFIG_KEY), read(TAG_KEY).trim()];
+  return {
+    ...(storageTypeIn(config) === "file" && { config }),
+    ...(versionNumbers(tag).length > 1 && { tag }),
+  };
+}
+
+export function howToSupply(missing: Pins): RemedyPart[] {
+  const [needsConfig, needsTag] = [VALUES.standaloneConfig in missing, VALUES.imageTag in missing];
+  const lines = [
+    "stringData:",
+    ...(needsTag ? [`  ${TAG_KEY}: "TAG"`] : []),
+    ...(needsConfig ? [`  ${CONFIG_KEY}: |`, "    CONFIG"] : []),
+  ];
+  return [
+    `Argo CD applies no new commit during the pause, so give that to this program. Create the file ${PATCH_FILE}:`,
+    snippetOf(lines.join("\n")),
+    ...(needsTag
+      ? ["In place of TAG, write the image tag from before the migration, which is 2.6 at most."]
+      : []),
+    ...(needsConfig
+      ? [
+          `In place of CONFIG, paste ${VALUES.standaloneConfig} from your Helm values, with every line indented. If they have none, take it from the values.yaml of the version of OpenBao's chart that you had before the migration. It must have storage "file".`,
+        ]
+      : []),
+    "Then store it:",
+    kubectl(["patch", "secret", PAUSE_SECRET, "--type=merge", "--patch-file", PATCH_FILE]),
+  ];
+}
