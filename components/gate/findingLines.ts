@@ -74,7 +74,10 @@ export function findingLines(report: Findings, { columns = Infinity, short = fal
   const hidden = report.rows.filter((row) => !shown.includes(row) && FOUND.includes(row.outcome));
   const later = (severity: "warn" | "block"): Row[] =>
     rows("LATER").filter(({ check }) => check.severity === severity);
-  const waived = [...rows("WAIVED").map((row) => waivedLine(row, short)), ...unusedWaivers(report, short)];
+  const waived = [
+    ...rows("WAIVED").map((row) => waivedLine(row, short)),
+    ...(short ? [] : unusedWaivers(report)),
+  ];
   return [
     ...section("Fix these first:", [
       ...ofConfig,
@@ -98,13 +101,13 @@ export function findingLines(report: Findings, { columns = Infinity, short = fal
 }
 
 /**
- * Formats each finding that does not stop the run, in its short form. The key leaves out numbers, so that a
+ * Formats each finding that does not stop the run, in its short form. A reminder is never news, and is left out. The key leaves out numbers, so that a
  * warning about free space or an age stays the same warning from one preview to the next.
  */
 export function warningsOf(report: Findings, columns: number): { key: string; lines: string[] }[] {
   const printer: Printer = { place: report.place ?? ANY_PLACE, columns, short: true };
   return shownRows(report)
-    .filter(({ outcome }) => outcome === "WARN" || outcome === "LATER")
+    .filter(({ outcome, check }) => (outcome === "WARN" || outcome === "LATER") && check.isReminder !== true)
     .map((row) => ({
       key: `${row.check.id} ${row.judgement.found.replace(/\d+/g, "")}`,
       lines: rowFindings([row], printer),
@@ -251,12 +254,11 @@ function waivedLine({ check, judgement, waiver }: Row, short: boolean): string {
 }
 
 /** Lists the waivers that no check has used, so that a reviewer sees every waiver in the config. */
-function unusedWaivers({ rows, waivers }: Findings, short: boolean): string[] {
+function unusedWaivers({ rows, waivers }: Findings): string[] {
   const used = rows.flatMap((row) => row.waiver ?? []);
   return waivers
     .filter((waiver) => !used.includes(waiver))
     .map((waiver) => {
-      if (short) return `${clean(waiver.check)} until ${waiver.expires} (not used in this run)`;
       const outcome = rows.find((one) => one.check.id === waiver.check)?.outcome;
       return `${clean(waiver.check)} until ${waiver.expires}: not used, ${whyUnused(outcome)}. Reason: ${clean(waiver.reason, 500)}`;
     });

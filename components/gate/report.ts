@@ -112,7 +112,7 @@ export function shortReport(report: GateReport): string[] {
   if (report.refusal !== undefined) return refusalLines(report, report.refusal);
   const passed = report.rows.filter(({ outcome }) => outcome === "PASS").length;
   const lines = [
-    ...headLines(report, report.unhealthy === undefined ? ` ${passed} checks passed.` : ""),
+    ...headLines(report, report.unhealthy === undefined ? passed : undefined),
     ...findingLines(report, { columns: COLUMNS, short: true }),
   ];
   return blocks(report) ? [...lines, "", ...nextLines(report)] : lines;
@@ -134,11 +134,13 @@ function refusalLines({ status, diagnosis }: GateReport, refusal: string): strin
 /**
  * Returns the first lines of the report: the target cluster, the state of the server if it has a problem, and
  * whether the run may continue.
+ * @param passed the number of checks that passed, if it is to be shown here
  */
-function headLines(report: GateReport, more = ""): string[] {
+function headLines(report: GateReport, passed?: number): string[] {
   const { status, unhealthy, place = ANY_PLACE } = report;
-  const verdict = prose(verdictLine(report) + more);
-  if (status === undefined) return verdict;
+  const verdict = (where = ""): string[] =>
+    prose(verdictLine(report) + (passed === undefined ? "" : ` ${passed} checks passed${where}.`));
+  if (status === undefined) return verdict();
   const sentence = [
     ...prose(clientsSentence(status, unhealthy === undefined), "", IN_PULUMI),
     ...warningLines(status.diagnosis, IN_PULUMI),
@@ -156,7 +158,10 @@ function headLines(report: GateReport, more = ""): string[] {
       : status.clients.served === false || status.diagnosis.warning !== undefined
         ? outage
         : [];
-  return [targetLine(status), ...server, ...adviceLines(status.missingIssuer, place), ...verdict];
+  const problems = [...server, ...adviceLines(status.missingIssuer, place)];
+  if (passed !== undefined && problems.length === 0 && !blocks(report))
+    return verdict(` on ${targetLine(status)}`);
+  return [targetLine(status), ...problems, ...verdict()];
 }
 
 /** Returns the last lines of the report, which give the command to run next. */

@@ -1,18 +1,14 @@
 // The wording with which each delivery tells the user to apply a new chart and a new image after the migration.
-import { stringify } from "yaml";
-import { helmValues } from "../chart/values";
 import { helm } from "../config/commands";
-import { snippetOf, type RemedyPart } from "../config/remedy";
+import type { RemedyPart } from "../config/remedy";
 import { clean } from "../text/text";
 import { plainRelease } from "./record/helmName";
 import { helmReleaseOf, type ReleaseName } from "./release";
 
 /** Where the chart's version and values are set. */
 export interface ChartSource {
-  /** The key above OpenBao's values, if another chart has OpenBao's as a dependency. */
+  /** The name under which another chart has OpenBao's as a dependency, if that is certain. */
   readonly dependency?: string | undefined;
-  /** True if that other chart may also be a copy of OpenBao's, which takes the values without the key. */
-  readonly mayBeCopy?: boolean;
   /** The Argo CD Application, if there is one, and whether its chart is a folder in Git. */
   readonly application?: { readonly name: string; readonly isInGit: boolean };
 }
@@ -29,32 +25,21 @@ export interface ChartUpgrade extends ChartSource {
 }
 
 const OFFICIAL = "openbao";
-const CHART_VERSION = "the version of OpenBao's chart";
-const NOT_SHARED =
-  "Change no file that a server on file storage reads, too, because 2.7 cannot open that storage.";
+const CHART_VERSION = "OpenBao's chart";
 
 export function upgradeWithTool(_name: ReleaseName, upgrade: ChartUpgrade): RemedyPart[] {
-  return [
-    ...changeFiles("where you keep the chart and its values,", CHART_VERSION, upgrade),
-    `${NOT_SHARED} Apply the change, which restarts no server.`,
-  ];
+  return [changeFiles("in your files", CHART_VERSION, upgrade)];
 }
 
 export function upgradeWithFlux(of: ReleaseName, upgrade: ChartUpgrade): RemedyPart[] {
   const { namespace, name } = helmReleaseOf(of);
-  const where = `in Git, for HelmRelease ${namespace}/${name},`;
-  return [
-    ...changeFiles(where, "spec.chart.spec.version (or the tag of the chart's source)", upgrade),
-    `${NOT_SHARED} Wait until Flux has applied the commit, which restarts no server.`,
-  ];
+  const version = "spec.chart.spec.version (or the tag of the chart's source)";
+  return [changeFiles(`in Git for HelmRelease ${namespace}/${name}`, version, upgrade)];
 }
 
 export function upgradeWithArgoCd(_name: ReleaseName, upgrade: ChartUpgrade): RemedyPart[] {
   const { name = "Argo CD's Application", isInGit = true } = upgrade.application ?? {};
-  return [
-    ...changeFiles(`in Git, for ${name},`, isInGit ? CHART_VERSION : "the chart's targetRevision", upgrade),
-    `${NOT_SHARED} Let Argo CD sync the commit, which restarts no server.`,
-  ];
+  return [changeFiles(`in Git for ${name}`, isInGit ? CHART_VERSION : "the chart's targetRevision", upgrade)];
 }
 
 /** Helm does not record where a chart came from. The commands use the repository's name from OpenBao's documentation. */
@@ -77,20 +62,13 @@ export function upgradeWithHelm(of: ReleaseName, upgrade: ChartUpgrade): RemedyP
 function changeFiles(
   where: string,
   versionField: string,
-  { chart, values, dependency, mayBeCopy }: ChartUpgrade,
-): RemedyPart[] {
-  const field =
-    dependency === undefined
-      ? versionField
-      : `the version of the dependency ${clean(dependency)} in Chart.yaml`;
-  const version = chart.isInstalled ? "" : ` set ${field} to ${chart.version}, and`;
-  const nested = dependency === undefined ? helmValues(values) : { [dependency]: helmValues(values) };
-  return [
-    `If that passes, then ${where}${version} set these Helm values:`,
-    // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
-    snippetOf(stringify(nested, { version: "1.1", lineWidth: 0 })),
-    ...(mayBeCopy === true
-      ? ["If your chart is a copy of OpenBao's, update that copy instead, and leave out the first line."]
-      : []),
-  ];
+  { chart, values, dependency }: ChartUpgrade,
+): string {
+  const field = dependency === undefined ? versionField : `the dependency ${clean(dependency)} in Chart.yaml`;
+  const version = chart.isInstalled ? "" : ` ${field} to ${chart.version}, and`;
+  const settings = new Intl.ListFormat("en").format(
+    Object.entries(values).map(([path, value]) => `${path} to ${value}`),
+  );
+  // In a wrapper chart, the values are below a key that may be unknown here. The migration's values show the place.
+  return `If that passes, set${version} ${settings} beside the values for Raft, ${where}. Keep this change from servers on file storage.`;
 }

@@ -69,8 +69,7 @@ export async function readChanges(
     return `  ${path.join(".")}: ${old}${before}${JSON.stringify(to)}`;
   });
   const isOwnConfig = keepsStore && !isStandalone(state, config);
-  if (!isFlipped && !isOwnConfig && (!readsValues || haRaftConfig(present) !== undefined))
-    values.push(`  ${VALUES.raftConfig}: see below. It replaces any Raft config in your values`);
+  const replaces = !isOwnConfig && (!readsValues || haRaftConfig(present) !== undefined);
   values.push(...services);
   const lines = values.length === 0 ? [] : ["Changes to the Helm values:", ...values];
   if (isFlipped) return lines;
@@ -78,14 +77,16 @@ export async function readChanges(
     sourceConfig(kube, config, release, store),
     raftTarget(kube, config, release, store),
   ]);
-  if (isDeepStrictEqual(before, after)) return lines;
+  if (isDeepStrictEqual(before, after) && !replaces) return lines;
   const initializes = configBlocks(before, "initialize").length > 0;
   const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
   // An initialize block can have any secret, under any name.
   const diff = configDiff(initializes ? withoutInitialize(before) : before, after);
   return [
     ...lines,
-    `Changes to the server config (${VALUES.raftConfig}):`,
+    replaces
+      ? `Changes to the server config, which replaces any ${VALUES.raftConfig}:`
+      : `Changes to the server config (${VALUES.raftConfig}):`,
     ...diff,
     ...(initializes ? INITIALIZE_REMOVED : []),
     ...(diff.some((line) => /^ {2}- +"?node_id\b/.test(line)) ? [NODE_ID_REASON] : []),

@@ -75,5 +75,5 @@ async function readChartSource(
   const { dependency } = config.helmRelease ?? {};
   if (dependency !== undefined || deliveryInfo(config).readsValues) return { dependency };
   const wrapper = detectWrapper(set);
-  return { dependency: wrapper?.dependency, mayBeCopy: wrapper?.isCertain === false };
+  return wrapper?.isCertain === true ? { dependency: wrapper.dependency } : {};
 }

@@ -31,7 +31,7 @@ import type { OpenTask } from "./openTasks";
 import { sealsWithoutPlugin, upgradeObstacles, type UpgradeState } from "./upgradeObstacles";
 
 const PAGE = "day-after.md#upgrade-openbao";
-const REASON = "2.6 and older get no more security fixes";
+const REASON = "2.6 and older get no security fixes";
 const SNAPSHOT_FILE = "openbao-backup.upgrade.snap";
 
 type Servers = Pick<StatusFacts, "servers" | "pods">;
@@ -60,7 +60,7 @@ export async function readUpgradeTask(
       text: `It is not known which version of OpenBao the servers run. If it is older than ${CURRENT_MINOR}, upgrade it, because ${REASON}: ${docsPath(PAGE)}`,
       fix: [],
     };
-  const text = `Upgrade OpenBao from ${oldest} to ${CURRENT_MINOR}, because ${REASON}.`;
+  const text = `Upgrade OpenBao from ${oldest} to ${CURRENT_MINOR}: ${REASON}.`;
   if (!facts.known)
     return { text, fix: [`The commands are not known (${facts.why}). See ${docsPath(PAGE)}.`] };
   const runningSeals = Object.values(seen.servers).flatMap((one) => (one.known ? one.value.seal.type : []));
@@ -96,12 +96,12 @@ function upgradeSteps(config: MigrationConfig, state: UpgradeState, running: str
     ...(needsDetour ? [`A seal's plugin needs 2.6, so these commands upgrade to ${version} first.`] : []),
     ...(endsKubernetesRenewals(running, version) ? renewals(state) : []),
   ];
-  const restart = ["Then replace the pods in turn. Only a snapshot can undo that:", own("restart")];
   if (isAtLeast(tagOf(present) ?? "", minor))
     return [
       ...findings,
       `The StatefulSet has the image ${clean(present)} already, so any new pod gets it.`,
-      ...restart,
+      "Replace the pods in turn. Only a snapshot undoes this:",
+      own("restart"),
     ];
   const image = nextImage(clean(present, 400), version);
   const { name, version: installed = "" } = chartIn(set) ?? {};
@@ -119,7 +119,8 @@ function upgradeSteps(config: MigrationConfig, state: UpgradeState, running: str
       chart: { name, version: isCurrent ? clean(installed) : CURRENT_CHART, isInstalled: isCurrent },
       values: valuesFor(set, image, version),
     }),
-    ...restart,
+    "Once that is applied, replace the pods in turn. Only a snapshot undoes this:",
+    own("restart"),
   ];
 }
 

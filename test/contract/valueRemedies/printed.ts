@@ -15,7 +15,6 @@ import { judgeEdits } from "../../../components/release/edits/lostEdits";
 import { fluxRelease } from "../../../components/release/flux/helmRelease";
 import { contentOf } from "../../../components/release/record/manifestObjects";
 import { keepFileStorage } from "../../../components/gate/diagnosis/keepFileStorage";
-import { upgradeWithTool } from "../../../components/release/upgradeAdvice";
 import { missingFileRemedy } from "../../../components/server/missingFileRemedy";
 
 export interface PrintedRemedy {
@@ -50,17 +49,6 @@ export const PRINTED: readonly PrintedRemedy[] = [
         { kind: "file", path: "/openbao/data/ca.pem" },
       ]),
     affects: /^\+.*(?:initContainers|volumes|volumeMounts)\[openbao-(?:folder|plugin|file)-/,
-  },
-  {
-    file: "../release/upgradeAdvice",
-    title: "an old version of OpenBao",
-    remedy: (config) =>
-      upgradeWithTool(config, {
-        chart: { name: "openbao", version: "0.30.9", isInstalled: true },
-        values: { "server.image.tag": "2.7.99" },
-        dependency: config.helmRelease?.dependency,
-      }),
-    affects: /containers\[openbao\]\.image=/,
   },
   {
     file: "../release/edits/lostEdits",

@@ -111,5 +111,8 @@ export async function readApplicationSource(
   if ("unsupported" in found) return undefined;
   const { application, chartSource, dependency, mayBeCopy } = found;
   const isInGit = chartName(sourcesOf(application)[chartSource]) === undefined;
-  return { dependency, mayBeCopy, application: { name: describeApplication(application), isInGit } };
+  return {
+    ...(!mayBeCopy && { dependency }),
+    application: { name: describeApplication(application), isInGit },
+  };
 }

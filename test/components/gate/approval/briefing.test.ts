@@ -208,7 +208,7 @@ describe("the briefing that the command stage shows before it asks for approval"
         "  server.ha.replicas: 1",
         "  server.ha.raft.enabled: true",
         "  server.ha.raft.setNodeId: true",
-        "  server.ha.raft.config: see below. It replaces any Raft config in your values",
+        "Changes to the server config, which replaces any server.ha.raft.config:",
       ]);
     });
 

@@ -77,7 +77,7 @@ describe("the task to upgrade OpenBao after stage land", () => {
     const text = await taskOf(migrated());
     assert.match(
       text,
-      /^Upgrade OpenBao from 2\.6\.6 to 2\.7, because .* no more security fixes\.\nYour mounts, seal and logs need nothing/,
+      /^Upgrade OpenBao from 2\.6\.6 to 2\.7: .* no security fixes\.\nYour mounts, seal and logs need nothing/,
     );
     assert.deepEqual(text.match(/(?<=^ {2}).*/gm), [
       "npm run snapshot -- prod openbao-backup.upgrade.snap --image quay.io/openbao/openbao:2.7.4",
@@ -149,14 +149,14 @@ describe("the task to upgrade OpenBao after stage land", () => {
     );
   });
 
-  it("names the HelmRelease for Flux, and puts the values below the key of a parent chart", async () => {
+  it("names the HelmRelease for Flux, and the dependency of a parent chart", async () => {
     assert.match(
       await taskOf(migrated(), {}),
-      /HelmRelease openbao\/openbao, set spec\.chart\.spec\.version .* to 0\.30\.9, .*\n {2}server:\n {4}image:\n {6}tag: "?2\.7\.4"?\nChange no file that a server on file storage reads/,
+      /set spec\.chart\.spec\.version .* to 0\.30\.9, and server\.image\.tag to 2\.7\.4 .* HelmRelease openbao\/openbao\. Keep this change from servers on file storage/,
     );
     assert.match(
       await taskOf(migrated(), { helmRelease: { dependency: "bao" } }),
-      /dependency bao in Chart\.yaml to 0\.30\.9, .*\n {2}bao:\n {4}server:/,
+      /dependency bao in Chart\.yaml to 0\.30\.9, and server\.image\.tag to 2\.7\.4 beside the values for Raft/,
     );
   });
 
@@ -168,7 +168,7 @@ describe("the task to upgrade OpenBao after stage land", () => {
     );
     assert.match(
       await taskOf(fixture, { delivery: "argocd" }),
-      /Application argocd\/openbao, set the chart's targetRevision to 0\.30\.9/,
+      /set the chart's targetRevision to 0\.30\.9, .* Application argocd\/openbao\./,
     );
     assert.doesNotMatch(await taskOf(migrated(), { delivery: "external" }), /^ {2}helm /m);
   });
