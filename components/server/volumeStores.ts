@@ -12,6 +12,10 @@ import { runInContainer, type ContainerName } from "../cluster/podCommand";
  * database is a copy of a file storage exactly if it contains one of that storage's UUIDs. Only the end of a UUID is
  * searched for, because PebbleDB leaves out the beginning that a name shares with the previous one. BusyBox's grep
  * ends a line at a NUL byte, so binary data is removed first.
+ *
+ * Two things keep the time at which a copy was made: Raft's folder, and PebbleDB's first manifest. PebbleDB deletes that when it
+ * is opened again, and its oldest file then only shows a time at which the copy already existed. The copy itself changes the
+ * folder core, in which it holds its lock.
  */
 export const FIND_STORES = String.raw`
 export LC_ALL=C
@@ -30,6 +34,17 @@ contains() {
   if [ "$type" = raft ]; then cat "$db/vault.db"; else cat "$db"/[0-9]*.log "$db"/[0-9]*.sst; fi 2> /dev/null |
     tr -cd 'a-z0-9/\n' | grep -qF "$@"
 }
+date_files() {
+  if [ "$type" = raft ]; then first=$db/raft; else first=$db/MANIFEST-000001; fi
+  oldest=$first
+  [ -e "$first" ] || for one in "$file" "$db"/MANIFEST-* "$db"/[0-9]*.sst; do
+    [ ! -e "$one" ] || { [ -e "$oldest" ] && [ ! "$one" -ot "$oldest" ]; } || oldest=$one
+  done
+  set --
+  for part in auth core logical namespaces sys workflows; do [ ! -d "$old/$part" ] || set -- "$@" "$old/$part"; done
+  later=$(find "$@" -newer "$oldest" ! -name core ! -name _migration 2> /dev/null) || first=
+  if [ -n "$later" ]; then say newer "$db" "$old"; elif [ -e "$first" ]; then say unchanged "$db" "$old"; fi
+}
 compare() {
   [ -f "$1/core/_keyring" ] || return 0
   old=$1
@@ -38,7 +53,7 @@ compare() {
     [ ! -d "$mount" ] || [ $# -ge 80 ] || set -- "$@" -e "$(printf %s "$mount" | tail -c 12)"
   done
   [ $# -gt 0 ] || return 0
-  if contains "$@"; then say copy "$db" "$old"; else say unrelated "$db" "$old"; fi
+  if contains "$@"; then say copy "$db" "$old"; date_files; else say unrelated "$db" "$old"; fi
 }
 examine() {
   [ -r "$1" ] && [ -x "$1" ] && { [ ! -d "$1/core" ] || [ -x "$1/core" ]; } || say closed "$1"
@@ -71,6 +86,10 @@ export interface SeenStore {
   readonly isUnopened: boolean;
   /** The folders of the file storages of which this database is a copy. */
   readonly copyOf: readonly string[];
+  /** Those of them that were written to after the copy. */
+  readonly newerFiles: readonly string[];
+  /** Those of them that are known not to have been written to since. */
+  readonly unchangedFiles: readonly string[];
   /** The folders of the file storages with which this database shares no mount. */
   readonly unrelatedTo: readonly string[];
 }
@@ -107,6 +126,8 @@ export function parseStores(output: string, root: string): SeenStore[] {
         isLocked: type === "file" && about("locked").length > 0,
         isUnopened: type === "pebbledb" && about("unopened").length > 0,
         copyOf: compared("copy"),
+        newerFiles: compared("newer"),
+        unchangedFiles: compared("unchanged"),
         unrelatedTo: compared("unrelated"),
       },
     ];

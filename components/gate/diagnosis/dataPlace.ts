@@ -48,7 +48,7 @@ export function dataPlaceOf(facts: StatusFacts): DataPlace | undefined {
 export function isSecondStore(facts: StatusFacts, { initialized, storageType }: SealStatus): boolean {
   if (!initialized || assumedStore(facts) !== "file") return false;
   const { kind } = originOf(facts, storageType);
-  const isBeside = kind === "new" || kind === "unfinished";
+  const isBeside = kind === "new" || kind === "unfinished" || kind === "diverged";
   if (storageType === "pebbledb") return isBeside;
   return (
     storageType === "raft" &&

@@ -17,7 +17,14 @@ import { nextStartOf } from "./nextStart";
 import { showLog } from "./remedies";
 import { mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
-import { currentStores, describeStore, GUIDE_FOLDER, lookForStores, missedStore } from "./seenStores";
+import {
+  currentStores,
+  describeCopy,
+  describeStore,
+  GUIDE_FOLDER,
+  lookForStores,
+  missedStore,
+} from "./seenStores";
 
 const DO_NOT_INITIALISE = "DO NOT INITIALISE THE SERVER, and stop any Job or operator that would.";
 
@@ -73,7 +80,7 @@ export function emptyServer(
 }
 
 const CHOOSE_STORE = [
-  "This program cannot tell which of them has your newest secrets. Delete none. In the Helm values, give the server config the storage type and path that last served your clients, and check the status again. PebbleDB needs OpenBao 2.7 or later.",
+  "This program cannot tell which of them has your newest secrets. Delete none. In the Helm values, give the server config the storage type and path that last served your clients, and check the status again. File storage needs OpenBao 2.6 or older, and PebbleDB 2.7 or later. Any other store needs the newest version that has served it.",
 ];
 
 /** Names the stores on the volume, and says why one of them has the data and the others have not. */
@@ -83,12 +90,13 @@ function volumeEvidence(facts: StatusFacts, { root, stores }: VolumeStores): str
       `No initialised store was found in ${clean(root)} or its subfolders. If this is a new installation, there is nothing to migrate.`,
     ];
   const current = currentStores(facts);
-  const remarks = stores.flatMap((store) => {
-    if (current.includes(store)) return [];
-    if (store.type === "file")
-      return `The files in ${clean(store.path)} were converted, and lack all that was written since.`;
-    const isUnfinished = stores.some(({ path, isLocked }) => isLocked && store.copyOf.includes(path));
-    return `The store in ${clean(store.path)} is a copy that ${isUnfinished ? "was not finished" : "no server has opened"}.`;
+  const remarks = stores.flatMap((copy) => {
+    const originals = stores.filter(({ type, path }) => type === "file" && copy.copyOf.includes(path));
+    if (current.includes(copy)) return originals.map((files) => describeCopy(copy, files));
+    if (copy.type === "file") return [];
+    const unused = copy.type === "raft" ? "no Helm revision has selected" : "no server has opened";
+    const isUnfinished = originals.some(({ isLocked }) => isLocked);
+    return `The store in ${clean(copy.path)} is a copy that ${isUnfinished ? "was not finished" : unused}.`;
   });
   const data = missedStore(facts);
   const isElsewhere = data?.type === "file" && data.path !== root;

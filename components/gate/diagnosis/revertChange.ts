@@ -121,7 +121,7 @@ function revertTo(facts: StatusFacts, config: MigrationConfig, broken: BrokenSta
   const target = lastWorking(facts, store);
   const byHelm = helmRollback(config, target);
   if (byHelm !== undefined) return byHelm;
-  if (isTooOld || (path !== undefined && store === "pebbledb")) return selectStore(facts, config, broken);
+  if (isTooOld || (path !== undefined && store !== "file")) return selectStore(facts, config, broken);
   // A version range brings the chart's new default config without any change that could be reverted.
   const hasNewDefault = store === "file" && valueOr(facts.renderedStorage, undefined) === "pebbledb";
   if (deliveryOf(config).upgradedRelease === undefined)

@@ -1,5 +1,5 @@
 // Diagnoses a second store. When the server config is switched to PebbleDB or Raft, the server starts empty
-// next to the old file storage, and a person or a tool may then initialise that empty store.
+// next to the old file storage, and a person or a tool may then initialise that empty store. It may also find an incomplete copy there.
 import { clean } from "../../text/text";
 import { docsPath, setConfig } from "../../config/commands";
 import type { MigrationConfig } from "../../config/configSchema";
@@ -10,7 +10,7 @@ import type { Diagnosis } from "./finding";
 import { isSecondStore, neverHadFileStorage } from "./dataPlace";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
-import { describeStore, originOf, seenStores } from "./seenStores";
+import { describeCopy, describeStore, originOf, seenStores, type Origin } from "./seenStores";
 import { pod0, server0 } from "../derived/progress";
 import { storageName } from "../../openbao/sources";
 
@@ -31,25 +31,18 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
   const files =
     "files" in origin ? describeStore(origin.files) : "the file storage that stage backup has found";
   const keep = "Do not delete the volume claim or any key, and do not initialise again.";
-  const isUnfinished = origin.kind === "unfinished";
-  const comparison =
-    origin.kind === "new"
-      ? `This store has none of the mounts of ${files}, so it is not a copy of it.`
-      : `This program cannot tell whether this store is a copy of ${files}.`;
+  const isCopy = "copy" in origin;
+  const [relation, state] = relationOf(origin, files);
   return {
     state: "second-store",
     // Clients may use the new store on purpose.
     served: sealed ? false : null,
-    cause: isUnfinished
-      ? `${pod.name} runs on a ${type} store whose copy from ${files} was not finished`
-      : `${pod.name} runs on a ${type} store that somebody has initialised beside ${files}`,
-    warning: isUnfinished
-      ? `Secrets may be missing on this server. The file storage is intact. ${keep}`
-      : `${comparison} Your earlier secrets are intact in that file storage. ${keep}`,
-    evidence: isUnfinished ? [] : unsealKeyAdvice(facts),
+    cause: `${pod.name} runs on a ${type} store ${relation}`,
+    warning: `${state} ${keep}`,
+    evidence: isCopy ? [] : unsealKeyAdvice(facts),
     remedy: [
-      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isUnfinished ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(DETAILS)} has the details.`,
-      ...(isUnfinished ? [] : ["If a Secret holds your keys, save the new ones, and put the old ones back."]),
+      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isCopy ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(DETAILS)} has the details.`,
+      ...(isCopy ? [] : ["If a Secret holds your keys, save the new ones, and put the old ones back."]),
       ...(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config)),
       ...(storageType === "raft"
         ? [
@@ -59,6 +52,28 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
         : []),
     ],
   };
+}
+
+/** Returns a clause that relates the running store to the file storage, and what that means for the secrets. */
+function relationOf({ kind }: Origin, files: string): [relation: string, state: string] {
+  if (kind === "unfinished")
+    return [
+      `whose copy from ${files} was not finished`,
+      "Secrets may be missing on this server. The file storage is intact.",
+    ];
+  if (kind === "diverged")
+    return [
+      `that was copied from ${files} before the last write to those files`,
+      "Secrets may be missing or outdated on this server. Both stores are intact, and each may have writes that the other lacks.",
+    ];
+  const comparison =
+    kind === "new"
+      ? `This store has none of the mounts of ${files}, so it is not a copy of it.`
+      : `This program cannot tell whether this store is a copy of ${files}.`;
+  return [
+    `that somebody has initialised beside ${files}`,
+    `${comparison} Your earlier secrets are intact in that file storage.`,
+  ];
 }
 
 /** Adds what is known about the origin of the PebbleDB store on which the first server runs. */
@@ -71,9 +86,10 @@ export function withOrigin(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis 
 
 function originEvidence(facts: StatusFacts): string[] {
   const origin = originOf(facts, "pebbledb");
-  if ("files" in origin)
+  if (origin.kind === "converted" || origin.kind === "diverged")
     return [
-      `The store was converted to PebbleDB from ${describeStore(origin.files)}. Those files lack all that was written since.`,
+      `The store was converted to PebbleDB from ${describeStore(origin.files)}.`,
+      describeCopy(origin.copy, origin.files),
     ];
   if (origin.kind === "only-store") return [];
   const check = `Read one of your secrets from this server. If it is missing, see ${docsPath(DETAILS)}.`;

@@ -29,18 +29,43 @@ export function lookForStores({ nextPod }: StatusFacts, pod: string): [string, C
 }
 
 /**
- * Returns the stores that may have the newest data. A copy replaces its file storage, unless that copy is unfinished, or no
- * server has opened it and the config still selects file storage.
+ * Returns the stores that may have the newest data. A copy replaces its file storage, unless no server has used the copy, or the
+ * files were written to after it. If both may have been used, both are returned.
  */
 export function currentStores(facts: StatusFacts): SeenStore[] {
   const stores = seenStores(facts) ?? [];
   const staysOnFiles = valueOr(facts.renderedStorage, undefined) === "file";
   const outdated = stores.flatMap((copy) => {
     const originals = stores.filter(({ type, path }) => type === "file" && copy.copyOf.includes(path));
-    const isUnused = originals.some(({ isLocked }) => isLocked || (copy.isUnopened && staysOnFiles));
-    return isUnused ? [copy] : originals;
+    const isNewer = ({ path }: SeenStore): boolean => copy.newerFiles.includes(path);
+    const raft = copy.type === "raft" ? raftInHistory(facts) : "possibly";
+    const isUnused = originals.some(
+      (files) => files.isLocked || raft === "never" || (copy.isUnopened && (staysOnFiles || isNewer(files))),
+    );
+    if (isUnused) return [copy];
+    return raft === "not-lately" ? [] : originals.filter((files) => !isNewer(files));
   });
   return stores.filter((store) => !outdated.includes(store));
+}
+
+/** Says whether a Helm revision has selected Raft. `not-lately` means that none of those has which Helm still keeps. */
+function raftInHistory(facts: StatusFacts): "possibly" | "not-lately" | "never" {
+  const all = valueOr(facts.revisions, []);
+  const storages = [valueOr(facts.renderedStorage, undefined), ...all.map(({ storage }) => storage)];
+  const isOverridden = valueOr(facts.nextPod, undefined)?.hasFurtherConfig === true;
+  if (all.length === 0 || isOverridden || storages.some((one = "raft") => one === "raft")) return "possibly";
+  return all.every(({ number }, at) => number === at + 1) ? "never" : "not-lately";
+}
+
+/** Says what is known about the writes that a file storage and its copy have got since the copy was made. */
+export function describeCopy(copy: SeenStore, files: SeenStore): string {
+  const [ofCopy, ofFiles] = [describeStore(copy), describeStore(files)];
+  if (copy.newerFiles.includes(files.path))
+    return `After ${ofFiles} was copied to ${ofCopy}, it was written to again. So each may have writes that the other lacks.`;
+  const doubt = copy.unchangedFiles.includes(files.path)
+    ? ""
+    : " This program cannot tell whether a server went on writing to them after the copy. Keep them until you have read your newest secrets from the copy.";
+  return `The files in ${clean(files.path)} lack all that was written to their copy.${doubt}`;
 }
 
 /** Returns the store that an empty server should have opened, or undefined if there is none, or several could be meant. */
@@ -68,10 +93,16 @@ function usualOne({ volumeStores }: StatusFacts, files: readonly SeenStore[]): S
  * How the database of a running server relates to a file storage on the same volume.
  * - `converted`: it is a copy of that storage, and has replaced it.
  * - `unfinished`: it is a copy, but the storage still has the lock of `bao operator migrate`.
+ * - `diverged`: it is a copy, but the storage was written to afterwards.
  * - `new`: somebody has initialised it beside that storage.
  */
 export type Origin =
-  | { readonly kind: "converted" | "unfinished" | "new"; readonly files: SeenStore }
+  | {
+      readonly kind: "converted" | "unfinished" | "diverged";
+      readonly files: SeenStore;
+      readonly copy: SeenStore;
+    }
+  | { readonly kind: "new"; readonly files: SeenStore }
   | { readonly kind: "only-store" | "unknown" };
 
 export function originOf(facts: StatusFacts, storageType: string): Origin {
@@ -82,9 +113,12 @@ export function originOf(facts: StatusFacts, storageType: string): Origin {
   const running = ofType.length === 1 ? ofType[0] : ofType.find((one) => isConfigured(facts, one));
   const filesIn = (paths: readonly string[] = []) =>
     stores.filter(({ type, path }) => type === "file" && paths.includes(path));
-  const [original] = filesIn(running?.copyOf);
-  if (original !== undefined)
-    return { kind: original.isLocked ? "unfinished" : "converted", files: original };
+  const [newer] = filesIn(running?.newerFiles);
+  const original = newer ?? filesIn(running?.copyOf)[0];
+  if (running !== undefined && original !== undefined) {
+    const finished = newer === undefined ? "converted" : "diverged";
+    return { kind: original.isLocked ? "unfinished" : finished, files: original, copy: running };
+  }
   const unrelated = filesIn(running?.unrelatedTo);
   const files = usualOne(facts, unrelated) ?? unrelated[0];
   return files === undefined ? { kind: "unknown" } : { kind: "new", files };

@@ -30,6 +30,7 @@ export function selectStore(facts: StatusFacts, config: MigrationConfig, broken:
   return [
     `In the Helm values, give the storage block of the server config this type and path. ${keepRest(VALUES.standaloneConfig)}`,
     { snippet: [`storage "${store}" {`, `  path = ${JSON.stringify(path)}`, "}"] },
+    ...(store === "raft" ? ["If that store was made with a node_id, the block needs the same one."] : []),
     pin,
   ];
 }

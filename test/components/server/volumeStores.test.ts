@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { randomBytes, randomUUID } from "node:crypto";
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { FIND_STORES, parseStores } from "../../../components/server/volumeStores";
 import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
@@ -24,19 +24,29 @@ const pebble = (mount: string): Files => ({
   "000002.log": database("core/keyring", `logical/${mount}/db`),
 });
 
-function search(files: Files) {
+/** @param hours when files and folders were last changed. All others were changed at hour 0. */
+function storesIn(files: Files, hours: Record<string, number> = {}) {
   const root = tempFolder("volume");
   for (const [name, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, name)), { recursive: true });
     writeFileSync(join(root, name), content);
   }
   const before = readdirSync(root, { recursive: true });
+  for (const name of before as string[]) {
+    const time = 1e9 + 3600 * (hours[name] ?? 0);
+    utimesSync(join(root, name), time, time);
+  }
   const { stdout } = spawnSync(SHELL[0]!, [...SHELL.slice(1), "-c", FIND_STORES, "sh", root], {
     encoding: "utf8",
   });
   assert.deepEqual(readdirSync(root, { recursive: true }), before);
+  return { root, stores: parseStores(stdout, root) };
+}
+
+function search(files: Files) {
+  const { root, stores } = storesIn(files);
   const folder = (path: string) => relative(root, path) || ".";
-  return parseStores(stdout, root).map(({ type, path, isLocked, isUnopened, copyOf, unrelatedTo }) =>
+  return stores.map(({ type, path, isLocked, isUnopened, copyOf, unrelatedTo }) =>
     [
       `${type} in ${folder(path)}`,
       ...(isLocked ? ["locked"] : []),
@@ -95,5 +105,38 @@ describe("the search for stores on a volume", () => {
     assert.throws(() => parseStores("", "/data"), /could not search \/data/);
     assert.throws(() => parseStores("file\0.\0\0", "/data"), /could not search/);
     assert.throws(() => parseStores("closed\0./file\0\0end\0\0\0", "/data"), /may not read \/data\/file/);
+  });
+});
+
+describe("the comparison of a copy's time with that of its file storage", () => {
+  const ENTRY = `logical/${MOUNT}/_db`;
+  const COPIED = database("core/keyring", `logical/${MOUNT}/db`);
+  function verdict(copy: Files, hours: Record<string, number>) {
+    const { newerFiles, unchangedFiles } = storesIn({ ...FILE_STORAGE, ...copy }, hours).stores.at(-1)!;
+    return [...newerFiles.map(() => "newer"), ...unchangedFiles.map(() => "unchanged")].join() || "not known";
+  }
+
+  const COPIES = {
+    PebbleDB: [within("db", pebble(MOUNT)), { "db/MANIFEST-000001": 2, "db/CURRENT": 9, "db/000002.log": 9 }],
+    Raft: [
+      { "db/vault.db": COPIED, "db/raft/raft.db": "" },
+      { "db/raft": 2, "db/vault.db": 9, "db/raft/raft.db": 9 },
+    ],
+  } as const;
+  for (const [name, [copy, hours]] of Object.entries(COPIES)) {
+    it(`finds an entry that was written or deleted after a copy to ${name}, which was used later still`, () => {
+      assert.equal(verdict(copy, { ...hours, [ENTRY]: 3 }), "newer");
+      assert.equal(verdict(copy, { ...hours, [dirname(ENTRY)]: 3 }), "newer");
+    });
+
+    it(`does not take the lock of the copy to ${name} for a write`, () =>
+      assert.equal(verdict(copy, { ...hours, [ENTRY]: 1, core: 3 }), "unchanged"));
+  }
+
+  it("does not call the files unchanged once PebbleDB has deleted its first manifest", () => {
+    const copy = within("db", { CURRENT: "", "MANIFEST-000009": "", "000004.sst": COPIED });
+    const hours = { "db/000004.sst": 4, "db/CURRENT": 9, "db/MANIFEST-000009": 9 };
+    assert.equal(verdict(copy, { ...hours, [ENTRY]: 3 }), "not known");
+    assert.equal(verdict(copy, { ...hours, [ENTRY]: 5 }), "newer");
   });
 });

@@ -6,6 +6,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { revisionPath } from "../../../support/fixtures/helmRelease";
 import { UNTIL_BACKUP, withJournal } from "../../../support/fixtures/movedStates";
 import { empty, outdated, rendered } from "../../../support/fixtures/sickServers";
 import {
@@ -21,6 +22,7 @@ import {
   STATUS,
   updated,
   withVolume,
+  type Version,
 } from "../../../support/fixtures/updatedServers";
 
 const MOVED = ["file", "./file"];
@@ -162,6 +164,64 @@ describe("a server on an initialised PebbleDB store, after revisions on file sto
     const fixture = outdated(onPebbleDb(updated(helmFixture(), OLD, NEW_ON_PEBBLE, OLD)));
     const { state, commands } = await shown(withVolume(fixture, MOVED, ...COPY));
     assert.deepEqual([state, commands], ["breaks-on-restart", rollBackTo(2)]);
+  });
+});
+
+describe("a copy beside a file storage that may have gone on serving", () => {
+  const copyTo = (type: string, ...facts: string[]) => [
+    FILES_AT_ROOT,
+    [type, "./db"],
+    ...["copy", ...facts].map((fact) => [fact, "./db", "."]),
+  ];
+  const emptyAfter = (fixture: GateFixture, ...between: Version[]) =>
+    emptyOnPebbleDb(updated(fixture, OLD, ...between, NEW_ON_PEBBLE));
+
+  it("is not called healthy if a server runs on it, and the files are newer", async () => {
+    const { state, text, commands } = await shown(withVolume(converted(), ...copyTo("pebbledb", "newer")));
+    assert.deepEqual([state, commands], ["second-store", rollBackTo(1)]);
+    assert.match(text, /each may have writes that the other lacks.*export it first/);
+    assert.doesNotMatch(text, /healthy|Change nothing|OLD unseal key|new keys/);
+  });
+
+  it("is doubted only if the files are not known to be unchanged", async () => {
+    const doubt = /cannot tell whether a server went on writing/;
+    assert.match((await shown(withVolume(converted(), ...copyTo("pebbledb")))).text, doubt);
+    const { state, text } = await shown(withVolume(converted(), ...copyTo("pebbledb", "unchanged")));
+    assert.equal(state, "available");
+    assert.doesNotMatch(text, doubt);
+  });
+
+  it("is passed over if no server has opened it, and the files are newer", async () => {
+    const fixture = withVolume(emptyAfter(helmFixture()), ...copyTo("pebbledb", "newer", "unopened"));
+    assert.deepEqual((await shown(fixture)).commands, rollBackTo(1));
+  });
+
+  for (const age of ["newer", "unchanged"])
+    it(`is passed over if no Helm revision has selected Raft, and the files are ${age}`, async () => {
+      const { text, commands } = await shown(withVolume(emptyAfter(helmFixture()), ...copyTo("raft", age)));
+      assert.match(text, /a copy that no Helm revision has selected/);
+      assert.deepEqual(commands, rollBackTo(1));
+    });
+
+  it("is not chosen, and neither are the files, if both may have served", async () => {
+    const pruned = emptyAfter(helmFixture(), OLD);
+    pruned.kube.drop(revisionPath(1));
+    for (const [fixture, delivery, volume] of [
+      [emptyAfter(helmFixture()), "helm", copyTo("pebbledb", "newer")],
+      [emptyAfter(helmFixture(), ["2.4.0", "raft"]), "helm", copyTo("raft", "newer")],
+      [emptyAfter(standaloneFixture()), "flux", copyTo("raft", "newer")],
+      [pruned, "helm", copyTo("raft", "unchanged")],
+    ] as const) {
+      const { text, commands } = await shown(withVolume(fixture, ...volume), { delivery });
+      assert.match(text, /cannot tell which of them has your newest secrets/);
+      assert.deepEqual(commands, []);
+    }
+  });
+
+  it("is selected with its folder if it is a Raft store, and the files are unchanged", async () => {
+    const fixture = withVolume(emptyAfter(standaloneFixture()), ...copyTo("raft", "unchanged"));
+    const { text } = await shown(fixture, { delivery: "flux" });
+    assert.match(text, /storage "raft" \{ +path = "\/openbao\/data\/db".*node_id/);
   });
 });
 
