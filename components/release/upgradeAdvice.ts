@@ -51,7 +51,7 @@ export function upgradeWithHelm(of: ReleaseName, upgrade: ChartUpgrade): RemedyP
   const flags = ["--version", chart.version, "--reset-then-reuse-values"];
   const settings = Object.entries(values).flatMap(([path, value]) => ["--set-string", `${path}=${value}`]);
   return [
-    `If that passes, apply it with chart ${chart.version}, which restarts no server. If you get the chart from elsewhere, name that in place of ${reference}:`,
+    `If that passes, apply it with chart ${chart.version}, which restarts no server. That needs Helm 3.14 or newer, so update an older Helm first. If you get the chart from elsewhere, name that in place of ${reference}:`,
     helm(["repo", "update"], "cluster"),
     helm(["upgrade", plainRelease(of).name, reference, ...flags, ...settings]),
     "Make the same change in your own files, or your next Helm upgrade would bring the old version back.",

@@ -20,6 +20,9 @@ import { stepsForConfig } from "../run/plan";
 import { commandLine, own, pulumi as pulumiCommand } from "../config/commands";
 import { remedyText } from "../config/remedy";
 
+/** Pulumi cuts off each longer line when it prints the outputs. */
+const MAX_OUTPUT_BYTES = 150;
+
 /** Returns the cluster context and the namespace that the preflight gate has approved for this run. */
 export function targetOf({ config, state, kube }: PassedGate): StackTarget {
   const namespaceUid = valueOr(state.namespace, undefined)?.uid ?? "";
@@ -77,8 +80,13 @@ export function dutiesOutput(
     ...(hasTasks ? taskLines(await tasks(), place) : []),
     ...(isLand ? staleReadsLines(staleReadsOf(state, config, true), place) : []),
   ];
+  const status = commandLine(own("status"), place);
+  const uncut = (line: string): string =>
+    Buffer.byteLength(line) <= MAX_OUTPUT_BYTES
+      ? line
+      : `    (Pulumi would cut this line off. To see it, run: ${status})`;
   // The result of a step can be a secret of the stack. The lines do not depend on it, and must not become one.
-  return { whatYouMustDo: pulumi.unsecret(steps.apply(lines)) };
+  return { whatYouMustDo: pulumi.unsecret(steps.apply(async () => (await lines()).map(uncut))) };
 }
 
 /**

@@ -64,12 +64,28 @@ describe("a stage that Pulumi's state records as passed", () => {
 });
 
 describe("the output whatYouMustDo", () => {
-  it("has the open tasks, whose kubectl commands name the context", async () => {
+  async function linesIn(context: string): Promise<string[]> {
     const fixture = landed().patch(`${BATCH}/cronjobs/tar`, cronJobOf(onDataVolume(true)));
-    fixture.kube.config.currentContext = "eu";
+    fixture.kube.config.currentContext = context;
     const gate = await fixture.gate(configOf({ stage: "land" }));
     const { whatYouMustDo } = dutiesOutput({ ...gate, kube: fixture.kube, journal: [] }, pulumi.output(true));
-    const lines = await new Promise<string[]>((resolve) => whatYouMustDo!.apply(resolve));
-    assert.match(lines.join("\n"), /Still to do:[^]+kubectl --context eu -n openbao patch cronjob tar /);
+    return new Promise<string[]>((resolve) => whatYouMustDo!.apply(resolve));
+  }
+
+  it("has the open tasks, whose kubectl commands name the context", async () =>
+    assert.match(
+      (await linesIn("eu")).join("\n"),
+      /Still to do:[^]+kubectl --context eu -n openbao patch cronjob tar /,
+    ));
+
+  it("refers to the status in place of a command that Pulumi would cut off", async () => {
+    const lines = await linesIn(
+      "arn:aws:eks:eu-central-1:123456789012:cluster/production-platform-frankfurt",
+    );
+    assert.deepEqual(
+      lines.filter((line) => line.length > 150),
+      [],
+    );
+    assert.match(lines.join("\n"), /would cut this line off\. To see it, run: npm run status/);
   });
 });
