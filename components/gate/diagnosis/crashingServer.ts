@@ -7,7 +7,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
-import { showLog } from "./remedies";
+import { showLog, UNKNOWN_STORE } from "./remedies";
 import { isOutdated, mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { KEEP_VERSION, revertChange } from "./revertChange";
 import { VALUES } from "../../chart/values";
@@ -35,6 +35,11 @@ export function crashingServer(facts: StatusFacts, config: MigrationConfig, pod:
       warning:
         "The data is intact. Another restart does not help. Do not initialise the server, and do not delete its claim.",
     };
+  if (trouble?.log?.lacksFileStorage === true && !isOutdated(facts, pod))
+    return finding(
+      "crashes, because its config selects file storage, which its version of OpenBao does not have",
+      ["Do not initialise the server, and do not delete its claim.", UNKNOWN_STORE, KEEP_VERSION],
+    );
   if (isOutdated(facts, pod) && mayReplace(facts, pod))
     return finding("crashes, and it still runs an older pod template than its StatefulSet has", replace(pod));
   return finding(trouble?.exit === undefined ? "crashes" : `crashes with exit code ${trouble.exit.code}`, [

@@ -2,14 +2,15 @@
 // if the volume could not be searched does the release's history suggest a store.
 import { isEntryOf } from "../../cluster/journal";
 import { tagOf } from "../../openbao/imageTag";
-import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage";
 import type { SealStatus } from "../../openbao/openBaoStatus";
 import { hasLanded } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { wasOnFilesAtBackup } from "../read/server/readSymptoms";
+import { lastStorage } from "./lastStorage";
 import { missedStore, originOf, seenStores } from "./seenStores";
-import { isNextTooOld, podsWithoutPebbleDb, revisionsOn } from "./storeVersion";
+import { isNextTooOld, podsWithoutPebbleDb } from "./storeVersion";
 
 export interface DataPlace {
   /** The storage type. */
@@ -60,35 +61,21 @@ export function isSecondStore(facts: StatusFacts, { initialized, storageType }: 
 /** @param isEmpty true if a server answers, and has found no store */
 function presumedStore(facts: StatusFacts, isEmpty: boolean): string | undefined {
   const rendered = valueOr(facts.renderedStorage, undefined);
+  const assumed = assumedStore(facts);
+  const last = lastStorage(facts, assumed);
+  if (isEmpty) return last;
   if (rendered === "pebbledb") {
-    if (neverHadFileStorage(facts)) return rendered;
-    if (isEmpty) return assumedStore(facts);
+    if (podsWithoutPebbleDb(facts).length > 0 || isNextTooOld(facts, rendered)) return last ?? rendered;
     // A server that is merely stopped may have been converted to PebbleDB long ago.
-    if (podsWithoutPebbleDb(facts).length === 0 && !isNextTooOld(facts, rendered)) return undefined;
-    return mayHaveRunOnPebbleDb(facts) ? rendered : assumedStore(facts);
+    return neverHadFileStorage(facts) ? last : undefined;
   }
   // OpenBao 2.7 crashes on a config for file storage, whether the version is new or the config.
-  const cannotStart =
-    rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? ""));
-  const before = valueOr(facts.revisions, []).findLast(
-    ({ storage, image }) => storage !== "file" || !lacksFileStorage(tagOf(image)),
-  )?.storage;
-  if (cannotStart && !isEmpty && before !== undefined && before !== "file") return before;
+  if (rendered === "file" && lacksFileStorage(tagOf(valueOr(facts.statefulSet, undefined)?.image ?? "")))
+    return last;
   // If no server answers, the stack's config alone is not enough, because `init` assumes file storage for every server.
-  return isEmpty || wasOnFilesAtBackup(valueOr(facts.journal, [])) ? assumedStore(facts) : undefined;
-}
-
-/** Returns false only if the history shows that no version with PebbleDB was installed before the present pod. */
-function mayHaveRunOnPebbleDb(facts: StatusFacts): boolean {
-  const [pod] = podsWithoutPebbleDb(facts);
-  const { image: tooOld = valueOr(facts.statefulSet, undefined)?.image, createdAt: since = Infinity } =
-    pod ?? {};
-  return (
-    !facts.revisions.known ||
-    revisionsOn(facts, "pebbledb").some(
-      ({ image, createdAt }) => image !== tooOld && !hasFileStorage(tagOf(image)) && createdAt <= since,
-    )
-  );
+  return wasOnFilesAtBackup(valueOr(facts.journal, [])) && (last ?? assumed) === assumed
+    ? assumed
+    : undefined;
 }
 
 /** Returns true if the release was installed with a version that has no file storage, and has never selected it with an older one. */

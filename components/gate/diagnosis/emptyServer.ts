@@ -14,7 +14,7 @@ import { dataPlaceOf } from "./dataPlace";
 import { evidenceOf, troubleOf } from "./evidence";
 import type { Finding } from "./finding";
 import { nextStartOf } from "./nextStart";
-import { showLog } from "./remedies";
+import { showLog, UNKNOWN_STORE } from "./remedies";
 import { mayReplace, replace, replaceOnceChanged } from "./replacePod";
 import { revertChange } from "./revertChange";
 import {
@@ -70,6 +70,8 @@ export function emptyServer(
     ? []
     : [`The volume could not be searched: ${facts.volumeStores.why}.`];
   const look = unsearched.length === 0 ? [] : lookForStores(facts, pod.name);
+  if (place === undefined && unsearched.length > 0)
+    return finding([...look, UNKNOWN_STORE, ...replaceOnceChanged(facts, pod)], unsearched, false);
   if (next.opensStore !== false && !isOnOtherStorage)
     return finding([...look, ...findStore(facts, pod)], [...unsearched, whyStoreIsMissing(facts)], false);
   // A server that has got the values for Raft, or whose values are reverted already, raises no question about a conversion.

@@ -5,7 +5,8 @@ import { tagOf } from "../../openbao/imageTag";
 import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
 import { hasFileStorage, lacksFileStorage } from "../../openbao/lacksFileStorage";
-import { assumedStore, dataPlaceOf, neverHadFileStorage, type DataPlace } from "./dataPlace";
+import { assumedStore, dataPlaceOf, type DataPlace } from "./dataPlace";
+import { lastStorage } from "./lastStorage";
 import { seenStores } from "./seenStores";
 import { isNextTooOld, nextVersion, oldestVersionFor } from "./storeVersion";
 
@@ -70,7 +71,7 @@ function broken(facts: StatusFacts, { type, path, isPresumed }: DataPlace, why: 
 }
 
 function mayHaveFiles(facts: StatusFacts): boolean {
-  return !neverHadFileStorage(facts) && seenStores(facts) === undefined;
+  return seenStores(facts) === undefined && lastStorage(facts, "file") === "file";
 }
 
 /** Returns a clause if the server config selects another storage type or folder than the one that has the data. */

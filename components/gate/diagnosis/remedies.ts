@@ -85,3 +85,7 @@ export function unsealRemedy(
       ]
     : [`${sharesNeeded(first)}. To unseal with the key in ${place}:`, own("unseal")];
 }
+
+/** The remedy if neither the volume nor the release's history shows where the data is. */
+export const UNKNOWN_STORE =
+  "This program cannot tell which storage has your data, or which versions of OpenBao have served it. Delete nothing. Look up in your own records the server config and the image that last served your clients, apply both again, and check the status again.";

@@ -117,7 +117,7 @@ describe("the revision that a remedy returns to", () => {
   it("is no older version for a release that has always run OpenBao 2.7, whose earlier config is not known", async () => {
     const fixture = restartedWith(updated(standaloneFixture(), NEW_ON_PEBBLE, NEW_ON_FILES), "2.7.3");
     const { text } = await shown(crashing(fixture, OPENBAO_2_7.fileStorageLog), { delivery: "flux" });
-    assert.match(text, /revert that change.*Never return to an older OpenBao/);
+    assert.match(text, /cannot tell which storage has your data.*Never return to an older OpenBao/);
     assert.doesNotMatch(text, /pin /);
   });
 });
