@@ -1,19 +1,33 @@
 // Recognises a server that this release does not migrate, whatever the user changes or decides.
+import type { SealStatus } from "../../openbao/openBaoStatus";
 import { refusalOf } from "../../openbao/sources";
 import { phaseOf } from "../../run/phase";
 import { server0 } from "../derived/progress";
+import { valueOr } from "../read/observed";
 import type { StatusFacts } from "../read/readStatusFacts";
+import { dataPlaceOf } from "./dataPlace";
 import type { Diagnosis } from "./finding";
 
 /** Adds the refusal to the diagnosis of a server whose migration has not begun. */
 export function withRefusal(facts: StatusFacts, diagnosis: Diagnosis): Diagnosis {
   const seal = server0(facts)?.seal;
   const isBeforeMigration = facts.journal.known && phaseOf(facts.journal.value).name === "preparing";
-  // The storage of an empty server, or of a second store, is not the one that has the data.
-  if (seal?.initialized !== true || diagnosis.state === "second-store" || !isBeforeMigration)
-    return diagnosis;
-  const refusal = refusalOf(seal);
+  // A second store is not the one that has the data.
+  if (diagnosis.state === "second-store" || !isBeforeMigration) return diagnosis;
+  const source = seal?.initialized === true ? seal : configuredSource(facts);
+  const refusal = source && refusalOf(source);
   return refusal === undefined ? diagnosis : { ...diagnosis, refusal };
+}
+
+/**
+ * Returns the storage of a server that is down or empty, if its config shows that. An update of the chart can select PebbleDB
+ * by accident, so that counts only if such a store was seen on the volume.
+ */
+function configuredSource(facts: StatusFacts): Pick<SealStatus, "storageType" | "version"> | undefined {
+  const storageType = valueOr(facts.renderedStorage, undefined);
+  const place = dataPlaceOf(facts);
+  const isMeant = storageType === "postgresql" || (storageType === "pebbledb" && place?.path !== undefined);
+  return isMeant && (place?.type ?? storageType) === storageType ? { storageType, version: "" } : undefined;
 }
 
 /** Returns what the user is told about a refused server, or undefined if the server is not refused. */

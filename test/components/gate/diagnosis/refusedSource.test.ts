@@ -6,7 +6,8 @@ import { statusLines } from "../../../../components/gate/status/statusText";
 import { NONE, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
 import { configOf, standaloneFixture, type GateFixture } from "../../../support/fixtures/gateFixture";
 import { landed } from "../../../support/fixtures/movedStates";
-import { rendered } from "../../../support/fixtures/sickServers";
+import { crashing, empty, rendered } from "../../../support/fixtures/sickServers";
+import { FILES_AT_ROOT, restartedWith, updated, withVolume } from "../../../support/fixtures/updatedServers";
 
 function serving(fixture: GateFixture, storage: string, version: string): GateFixture {
   for (const { seal } of Object.values(fixture.servers))
@@ -51,6 +52,30 @@ describe("a server that this release does not migrate", () => {
     const { state, refusal } = (await readStatus(configOf(), fixture.access, "prod")).diagnosis;
     assert.equal(state, "sealed");
     assert.match(refusal!, /PostgreSQL/);
+  });
+
+  const onPostgres = () => restartedWith(updated(standaloneFixture(), ["2.6.6", "postgresql"]), "2.6.6");
+  const diagnosisOf = async ({ access }: GateFixture) =>
+    (await readStatus(configOf(), access, "prod")).diagnosis;
+
+  it("is recognised by its config if it is down or not initialised", async () => {
+    for (const fixture of [
+      crashing(onPostgres(), "failed to connect to the database"),
+      empty(onPostgres(), "postgresql"),
+      withVolume(empty(onPostgres(), "postgresql")),
+    ]) {
+      const { refusal, cause } = await diagnosisOf(fixture);
+      assert.match(refusal!, /not migrate PostgreSQL/);
+      assert.doesNotMatch(cause, /"file"/);
+    }
+  });
+
+  it("is not an empty one on PostgreSQL whose data is in a file storage on its volume", async () => {
+    const { refusal, cause } = await diagnosisOf(
+      withVolume(empty(onPostgres(), "postgresql"), FILES_AT_ROOT),
+    );
+    assert.equal(refusal, undefined);
+    assert.match(cause, /the data is in storage "file"/);
   });
 
   it("is not one that was upgraded to an unknown version after its migration", async () => {
