@@ -10,7 +10,7 @@ import type { Diagnosis } from "./finding";
 import { isSecondStore, neverHadFileStorage } from "./dataPlace";
 import { mayReplace, replace } from "./replacePod";
 import { revertChange } from "./revertChange";
-import { describeCopy, describeStore, originOf, seenStores, type Origin } from "./seenStores";
+import { describeCopy, describeStore, originOf, seenStores, STORES_PAGE, type Origin } from "./seenStores";
 import { pod0, server0 } from "../derived/progress";
 import { storageName } from "../../openbao/sources";
 
@@ -41,7 +41,7 @@ export function secondStore(facts: StatusFacts, config: MigrationConfig): Diagno
     warning: `${state} ${keep}`,
     evidence: isCopy ? [] : unsealKeyAdvice(facts),
     remedy: [
-      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isCopy ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(DETAILS)} has the details.`,
+      `If this server has all the secrets that you need, keep it. Otherwise return to the file storage. What clients have written to ${type} is only in that store, so export it first. That store stays on the volume${isCopy ? "" : ", and only the new keys unseal it: keep them"}. ${docsPath(isCopy ? STORES_PAGE : DETAILS)} has the details.`,
       ...(isCopy ? [] : ["If a Secret holds your keys, save the new ones, and put the old ones back."]),
       ...(mayReplace(facts, pod) ? replace(pod) : revertChange(facts, config)),
       ...(storageType === "raft"

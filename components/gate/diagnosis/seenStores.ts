@@ -10,6 +10,8 @@ import type { StatusFacts } from "../read/readStatusFacts";
 /** OpenBao's guide to PebbleDB begins by moving the file storage into this subfolder. */
 export const GUIDE_FOLDER = "file";
 
+export const STORES_PAGE = "troubleshooting.md#the-store-is-in-another-folder";
+
 /** Returns the stores on the volume, or undefined if it was not searched. */
 export function seenStores({ volumeStores }: StatusFacts): readonly SeenStore[] | undefined {
   return valueOr(volumeStores, undefined)?.stores;
@@ -23,7 +25,7 @@ export function describeStore({ type, path }: Pick<SeenStore, "type" | "path">):
 export function lookForStores({ nextPod }: StatusFacts, pod: string): [string, Command] {
   const root = valueOr(nextPod, undefined)?.volumeRoot ?? "/openbao/data";
   return [
-    `Look at the volume yourself, and see ${docsPath("troubleshooting.md#the-store-is-in-another-folder")}:`,
+    `Look at the volume yourself, and see ${docsPath(STORES_PAGE)}:`,
     kubectl(["exec", pod, "--", "find", root, "-maxdepth", "2"]),
   ];
 }
