@@ -10,7 +10,7 @@ import { findAffectedMounts } from "./affectedMounts";
 import { DIFFERENCES_PAGE } from "./differences";
 
 export const STORE_KEYS_FIRST: readonly RemedyPart[] = [
-  "Store the keys first, and restart afterwards. Unless you have just done so, rotate each key that your applications use, one at a time, even if the mount does not list it:",
+  "Store the transit keys first, and restart afterwards. Unless you have just done so, rotate each key that your applications use, one at a time, even if the mount does not list it:",
   baoCommand("write", "-f", "MOUNT/keys/NAME/rotate"),
   `The whole procedure is "Rescue transit keys" in ${docsPath(DIFFERENCES_PAGE)}.`,
 ];

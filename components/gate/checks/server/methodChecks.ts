@@ -59,8 +59,7 @@ export const methodChecks: readonly Check[] = [
         if (!savesId) return fail(found, expected);
         return fail(found, expected, [
           ...removeNodeId(state, config, nodeId),
-          "Then restart the server, which shows that it keeps its id. Unseal it afterwards, unless it does that itself:",
-          kubectl(["delete", "pod", `${release}-0`]),
+          "The server needs no restart.",
         ]);
       });
     },

@@ -6,6 +6,7 @@ import { deliveryOf } from "../../../release/deliveryOf";
 import { pod0, server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
+import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
 import { tagOf } from "../../../openbao/imageTag";
 import { hasFileStorage } from "../../../openbao/lacksFileStorage";
 import { isTagOlder } from "../../diagnosis/storeVersion";
@@ -51,11 +52,18 @@ export const DO_NOT_RESTART =
 export function restartServer(config: MigrationConfig, state: ClusterState | undefined): RemedyPart[] {
   if (state !== undefined && !survivesRestart(state)) return [DO_NOT_RESTART];
   return [
+    ...(state !== undefined && mayHoldUnstoredKeys(state) ? STORE_KEYS_FIRST : []),
     "Then restart the server. OpenBao is unavailable until it is unsealed again:",
     kubectl(["delete", "pod", `${config.release}-0`]),
     "If it does not unseal itself, unseal it:",
     own("unseal"),
   ];
+}
+
+function mayHoldUnstoredKeys(state: ClusterState): boolean {
+  const isOnRaft = server0(state)?.seal.storageType === "raft";
+  const isCaching = valueOr(state.serverConfig, undefined)?.cache !== "disabled";
+  return isOnRaft && isCaching && valueOr(state.affectedMounts, undefined)?.["transit-cache"] !== undefined;
 }
 
 /** Returns true if a new pod of the first server is known to open the store that it is serving now. */

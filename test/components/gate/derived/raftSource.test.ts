@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { readStatus } from "../../../../components/cli/statusCommand";
 import { briefingOf } from "../../../../components/gate/approval/briefing";
 import { readChanges } from "../../../../components/gate/approval/plannedChanges";
+import { restartServer } from "../../../../components/gate/checks/shared/remedyParts";
 import { statusLines } from "../../../../components/gate/status/statusText";
 import { NONE, rendered, soleRaftFixture } from "../../../support/fixtures/carryFixtures";
 import {
@@ -13,6 +14,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { printed } from "../../../support/printed";
 import { withTransitMount } from "../checks/planted/clientHazards";
 
 const CONFIG = configOf(NONE);
@@ -89,6 +91,16 @@ for (const mode of ["standalone", "ha"])
         );
       assert.deepEqual(await complaints(alone("first")), ["data-claim-shared: ReadWriteOncePod"]);
       for (const id of ["HOSTNAME", "openbao-0"]) assert.deepEqual(await complaints(alone(id)), []);
+    });
+
+    it("is told to store its cached transit keys before any restart that a remedy asks for", async () => {
+      const restart = async (fixture: GateFixture) =>
+        printed(restartServer(CONFIG, await fixture.readState(CONFIG)));
+      assert.match(
+        await restart(withTransitMount(bareNode(mode))),
+        /^Store the transit keys first[^]+delete pod/,
+      );
+      assert.match(await restart(bareNode(mode)), /^Then restart the server/);
     });
 
     it("still warns of cached transit keys while only the ConfigMap has disabled the cache", async () => {
