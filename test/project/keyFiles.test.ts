@@ -51,6 +51,7 @@ const GET_NO_KEY: Readonly<Record<string, string>> = {
   "cli/init/initCommand.ts": "writes the paths into the stack's config",
   "cluster/paths.ts": "only builds paths",
   "gate/read/backup/readVelero.ts": "only compares the resource name with the filters of a Backup",
+  "gate/deliveries/flux/helmReleaseView.ts": "only notes that spec.valuesFrom refers to a Secret",
   "jobs/nodeJob.ts": "writes a Job's own Secret, and only hands on the variables of the server's pod",
   "server/copyInPod.ts": "writes and deletes the Secret with the scripts of the init container",
   "openbao/inventory/inventoryStore.ts": "reads and writes the inventory's own Secrets",

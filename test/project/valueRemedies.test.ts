@@ -10,7 +10,7 @@ const EDITS_IN_PLACE =
   /\b(?:[Rr]emove[ds]?|rename|Correct|lower|Move the (?:text|config)|In the audit blocks|Write the server's config)\b/;
 /** Sentences that only describe a value. The last is about harden.seal.values, whose lists the program appends. */
 const DESCRIBES =
-  /^Changes to the|: see below\.$|volumes names$|^standalone mode for|has storage "raft"$|config is (?:not in|left out)|differs from|seal[.-]values/;
+  /^Changes to the|^In place of CONFIG, paste|: see below\.$|volumes names$|^standalone mode for|has storage "raft"$|config is (?:not in|left out)|differs from|seal[.-]values/;
 
 function isSafe({ file, value, sentence, context }: Mention): boolean {
   if (EDITS_IN_PLACE.test(sentence) || DESCRIBES.test(sentence)) return true;

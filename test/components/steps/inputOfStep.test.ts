@@ -109,8 +109,8 @@ describe("a change of the config key", () => {
       }
     });
 
-  it("keepCache changes the input of only the trial steps and step stop, which write the server config for Raft", () => {
-    assert.deepEqual(changedBy("keepCache", true), ["trial", "trial-cutover", "stop"]);
+  it("keepCache changes the input of only the trial steps, step stop and step prepare-node, which write the server config for Raft", () => {
+    assert.deepEqual(changedBy("keepCache", true), ["trial", "trial-cutover", "stop", "prepare-node"]);
   });
 });
 

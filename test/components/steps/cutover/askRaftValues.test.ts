@@ -34,7 +34,7 @@ describe("step ask-raft-values, where another tool applies the chart,", () => {
     const fixture = await new ExternalFixture("ask-raft-values").paused();
     await assert.rejects(
       fixture.runAs(askRaftValues),
-      prints(/still selects file storage\nThe server keeps running/),
+      prints(/does not select Raft\nThe server keeps running/),
     );
     fixture.applied();
     assert.equal((await fixture.runAs(askRaftValues)).result, "done");
@@ -45,7 +45,7 @@ describe("step ask-raft-values, where another tool applies the chart,", () => {
     [
       "the values for Raft were applied and then reverted",
       (w: ExternalFixture) => void w.applied().rendered("file"),
-      /still selects file/,
+      /does not select Raft/,
     ],
     [
       "the applied values ask for three replicas instead of one (H5)",
