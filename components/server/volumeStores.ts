@@ -15,7 +15,8 @@ import { runInContainer, type ContainerName } from "../cluster/podCommand";
  *
  * Two things keep the time at which a copy was made: Raft's folder, and PebbleDB's first manifest. PebbleDB deletes that when it
  * is opened again, and its oldest file then only shows a time at which the copy already existed. The copy itself changes the
- * folder core, in which it holds its lock.
+ * folder core, in which it holds its lock. If every entry in that folder is newer, too, the files are a later backup, and
+ * their times say nothing.
  */
 export const FIND_STORES = String.raw`
 export LC_ALL=C
@@ -43,7 +44,9 @@ date_files() {
   set --
   for part in auth core logical namespaces sys workflows; do [ ! -d "$old/$part" ] || set -- "$@" "$old/$part"; done
   later=$(find "$@" -newer "$oldest" ! -name core ! -name _migration 2> /dev/null) || first=
-  if [ -n "$later" ]; then say newer "$db" "$old"; elif [ -e "$first" ]; then say unchanged "$db" "$old"; fi
+  if [ -z "$later" ]; then
+    [ ! -e "$first" ] || say unchanged "$db" "$old"
+  elif [ -n "$(find "$old/core" -type f ! -newer "$oldest" 2> /dev/null)" ]; then say newer "$db" "$old"; fi
 }
 compare() {
   [ -f "$1/core/_keyring" ] || return 0

@@ -1,6 +1,8 @@
 // Interprets the stores that were seen on the first server's volume: which one has the data, and where a database came from.
 import { posix } from "node:path";
 import { docsPath, kubectl, type Command } from "../../config/commands";
+import { tagOf } from "../../openbao/imageTag";
+import { lacksFileStorage } from "../../openbao/lacksFileStorage";
 import { storageName } from "../../openbao/sources";
 import type { SeenStore } from "../../server/volumeStores";
 import { clean } from "../../text/text";
@@ -56,7 +58,11 @@ function raftInHistory(facts: StatusFacts): "possibly" | "not-lately" | "never" 
   const storages = [valueOr(facts.renderedStorage, undefined), ...all.map(({ storage }) => storage)];
   const isOverridden = valueOr(facts.nextPod, undefined)?.hasFurtherConfig === true;
   if (all.length === 0 || isOverridden || storages.some((one = "raft") => one === "raft")) return "possibly";
-  return all.every(({ number }, at) => number === at + 1) ? "never" : "not-lately";
+  // A release that was installed again on a kept volume has a history that begins after the files were in use.
+  const hasServedFiles = all.some(
+    ({ storage, image }) => storage === "file" && !lacksFileStorage(tagOf(image)),
+  );
+  return hasServedFiles && all.every(({ number }, at) => number === at + 1) ? "never" : "not-lately";
 }
 
 /** Says what is known about the writes that a file storage and its copy have got since the copy was made. */

@@ -129,6 +129,11 @@ describe("the comparison of a copy's time with that of its file storage", () => 
       assert.equal(verdict(copy, { ...hours, [dirname(ENTRY)]: 3 }), "newer");
     });
 
+    it(`does not take a backup of the files, made after the copy to ${name}, for a write`, () => {
+      const backup = Object.fromEntries(Object.keys(FILE_STORAGE).map((file) => [file, 3]));
+      assert.equal(verdict(copy, { ...hours, ...backup }), "not known");
+    });
+
     it(`does not take the lock of the copy to ${name} for a write`, () =>
       assert.equal(verdict(copy, { ...hours, [ENTRY]: 1, core: 3 }), "unchanged"));
   }

@@ -211,6 +211,8 @@ describe("a copy beside a file storage that may have gone on serving", () => {
       [emptyAfter(helmFixture(), ["2.4.0", "raft"]), "helm", copyTo("raft", "newer")],
       [emptyAfter(standaloneFixture()), "flux", copyTo("raft", "newer")],
       [pruned, "helm", copyTo("raft", "unchanged")],
+      // The release was installed again, on a volume that somebody had migrated by hand.
+      [emptyOnPebbleDb(updated(helmFixture(), NEW_ON_PEBBLE)), "helm", copyTo("raft", "unchanged")],
     ] as const) {
       const { text, commands } = await shown(withVolume(fixture, ...volume), { delivery });
       assert.match(text, /cannot tell which of them has your newest secrets/);
