@@ -47,7 +47,7 @@ export function howToSupply(missing: Pins): RemedyPart[] {
           `In place of CONFIG, paste ${VALUES.standaloneConfig} from your Helm values, with every line indented. If they have none, take it from the values.yaml of the version of OpenBao's chart that you had before the migration. It must have storage "file".`,
         ]
       : []),
-    "Then store it:",
+    "Then store it. If this message returns, a value was left out because it does not fit that description:",
     kubectl(["patch", "secret", PAUSE_SECRET, "--type=merge", "--patch-file", PATCH_FILE]),
   ];
 }

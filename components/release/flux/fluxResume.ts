@@ -15,6 +15,7 @@ import {
 import { Refused, type StepContext } from "../../run/step";
 import { until } from "../../run/until";
 import { ownValues, APPLYING_ANNOTATION, helmReleaseOf, wantsRaft } from "../release";
+import { isChartInFolder } from "./nextChart";
 import { ownChart } from "./ownChart";
 import { isAsPaused, upgradeWithoutPause, PAUSED_SPEC, requestNow, restoreUpgradePatch } from "./fluxPause";
 import { readRelease, releasePath } from "../releaseReader";
@@ -254,7 +255,9 @@ async function keepFileStorage(ctx: StepContext, before: HelmRelease): Promise<v
     `OpenBao is available on file storage, but Flux and the CronJobs stay paused: with ${chart}, the server may not start on its file storage unless Git sets ${namePins(pins)}`,
     "F69",
     [
-      "In Git, give the HelmRelease the exact chart version from before the migration, or add this to its spec.values. Then merge the change:",
+      isChartInFolder(requireHelmRelease(release))
+        ? "In Git, add this to the HelmRelease's spec.values. Then merge the change:"
+        : "In Git, give the HelmRelease the exact chart version from before the migration, or add this to its spec.values. Then merge the change:",
       ...showPins(input, pins),
     ],
   );

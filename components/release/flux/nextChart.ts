@@ -27,7 +27,7 @@ export async function nextFluxChart(
 }
 
 /** Flux ignores the version that the HelmRelease asks for if the chart is a folder of its source. */
-function isChartInFolder(helmRelease: unknown): boolean {
+export function isChartInFolder(helmRelease: unknown): boolean {
   const kind = textAt(helmRelease, "spec", "chart", "spec", "sourceRef", "kind");
   return kind === "GitRepository" || kind === "Bucket";
 }

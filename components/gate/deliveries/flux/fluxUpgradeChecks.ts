@@ -13,6 +13,7 @@ import { LIST_NEEDS } from "../../../release/flux/fluxCommands";
 import { missingNeeds, unknownNeed } from "../../../release/flux/fluxNeeds";
 import { cutoverIsUnderWay, hasLeftOldStore } from "../../derived/progress";
 import { kubectl } from "../../../config/commands";
+import { restartServer } from "../../checks/shared/remedyParts";
 import { withFlux } from "../../checks/shared/withDelivery";
 import { keepRest, VALUES } from "../../../chart/values";
 
@@ -138,9 +139,11 @@ export const fluxUpgradeChecks: readonly Check[] = [
           : pass("none", expected),
       );
     }),
-    remedy: [
-      `Put the credential into a Secret of its own, and pass it to the pod with ${VALUES.extraSecretEnvironmentVars}. In the same change, refer to it in the server config as "env://NAME". When Flux has applied both, replace the server's pod.`,
+    remedy: (config, _now, state) => [
+      `Put the credential into a Secret of its own, and pass it to the pod with ${VALUES.extraSecretEnvironmentVars}. In the same change, refer to it in the server config as "env://NAME". Wait until Flux has applied both.`,
       keepRest(VALUES.extraSecretEnvironmentVars),
+      ...restartServer(config, state),
+      'An audit device of the type "http" always counts as a credential. If its address and headers contain none, waive this check.',
     ],
   },
   // See fluxcd/pkg chartutil, ChartValuesFromReferences.
