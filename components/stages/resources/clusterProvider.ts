@@ -18,6 +18,8 @@ export function clusterProvider({
     // Our objects may exist before Pulumi creates them: a rollback leaves the network policies and the alerts in
     // the cluster, and a new stack finds everything that the migration has created so far.
     upsertExistingObjects: true,
+    // Pulumi applies each resource under a random field manager, so the earlier one would own such an object's fields.
+    enablePatchForce: true,
     ...(context !== undefined && { context }),
     // The ConfigMaps that contain our Helm values must be updated in place, not replaced.
     ...(deliveryOf(name).patched === undefined && { enableConfigMapMutable: true }),

@@ -19,6 +19,7 @@ describe("the Kubernetes provider", () => {
     it(`takes over objects that a rollback or another stack has left, with delivery ${delivery}`, async () => {
       const [provider] = await recordResources(false, () => void clusterProvider({ delivery }));
       assert.equal(provider?.inputs["upsertExistingObjects"], "true");
+      assert.equal(provider?.inputs["enablePatchForce"], "true");
     });
 
   it("uses the configured context, and updates ConfigMaps in place with delivery helm", async () => {
