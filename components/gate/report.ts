@@ -159,8 +159,8 @@ function headLines(report: GateReport, passed?: number): string[] {
         ? outage
         : [];
   const problems = [...server, ...adviceLines(status.missingIssuer, place)];
-  if (passed !== undefined && problems.length === 0 && !blocks(report))
-    return verdict(` on ${targetLine(status)}`);
+  const joined = verdict(` on ${targetLine(status)}`);
+  if (passed !== undefined && problems.length === 0 && joined.length === 1) return joined;
   return [targetLine(status), ...problems, ...verdict()];
 }
 
