@@ -3,10 +3,14 @@ import { isForward } from "../../cluster/journal";
 import { isRollbackStep } from "../../cluster/stepIds";
 import { activeService, standbyService } from "../../chart/objects";
 import { reaches, type MigrationConfig } from "../../config/configSchema";
+import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage";
+import { peerOf } from "../../openbao/openBaoStatus";
 import { deliveryOf } from "../../release/deliveryOf";
 import { areValuesAhead } from "../../run/raftSource";
+import { isOutdated } from "../diagnosis/replacePod";
 import type { ClusterState } from "../read/clusterState";
 import { valueOr } from "../read/observed";
+import { pod0 } from "./progress";
 
 type Progress = Pick<ClusterState, "method" | "journal" | "statefulSet">;
 
@@ -35,6 +39,20 @@ export function isStandalone({ release, services }: ClusterState, config: Migrat
   if (deliveryOf(config).readsValues) return valueOr(release, undefined)?.mode === "standalone";
   const haServices = [activeService(config.release), standbyService(config.release)];
   return services.known && !services.value.some(({ name }) => haServices.includes(name));
+}
+
+/** Returns the node's id if the cutover has to save it on the volume with a Job (steps/cutover/prepareNode.ts). */
+export function idToSave(state: ClusterState, release: string): string | undefined {
+  if (!getsClusterValues(state) || valueOr(state.statefulSet, undefined)?.setsNodeId === true)
+    return undefined;
+  const named = valueOr(state.serverConfig, undefined)?.nodeId;
+  if (named !== undefined) return isFixedId(named, release) ? named : undefined;
+  const [pod, peers] = [pod0(state), valueOr(state.token, undefined)?.peers];
+  const running = peers && peerOf(valueOr(peers, []), `${release}-0`)?.nodeId;
+  if (pod === undefined || running === undefined || isGeneratedId(running)) return undefined;
+  // The node may have started with a config that named it.
+  const changedAt = valueOr(state.nextPod, undefined)?.configChangedAt ?? 0;
+  return isOutdated(state, pod) || pod.createdAt < changedAt ? running : undefined;
 }
 
 /** Returns why the cutover restarts the node, or undefined if it keeps running (steps/cutover/prepareNode.ts). */

@@ -60,6 +60,11 @@ export function dependsOnPod(nodeId: unknown): boolean {
   return typeof nodeId === "string" && nodeId.includes(POD_NAME);
 }
 
+/** Returns true for the form of an id that OpenBao has generated, and has saved on the volume itself. */
+export function isGeneratedId(nodeId: string): boolean {
+  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(nodeId);
+}
+
 /** Returns true if a node would lose the id that this `node_id` gives it, once all servers share its config. */
 export function isFixedId(nodeId: unknown, release: string): boolean {
   return nodeId !== undefined && !dependsOnPod(nodeId) && nodeId !== `${release}-0`;

@@ -10,7 +10,7 @@ import { runJob } from "../../jobs/nodeJob";
 import { nodeIdJob } from "../../jobs/stepJobs";
 import { field, type ServerConfig } from "../../openbao/config/configBlocks";
 import { cacheSetting } from "../../openbao/config/cacheSetting";
-import { isFixedId } from "../../openbao/config/raftStorage";
+import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage";
 import { outdatedPods } from "../../server/outdatedPods";
 import { storageBlock } from "../../openbao/config/serverConfig";
 import { peerOf } from "../../openbao/openBaoStatus";
@@ -43,9 +43,6 @@ declare module "../../cluster/stepFacts" {
     };
   }
 }
-
-/** The form of an id that OpenBao has generated, and has saved on the volume itself. */
-const GENERATED_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 const READS = ["performanceMultiplier", "standbyReads", "keepCache"] as const;
 
@@ -98,7 +95,7 @@ async function needsIdFile(
   const named = field(storageBlock(config).fields, "node_id");
   if (named !== undefined) return isFixedId(named, ctx.input.release);
   // The node may have started with a config that named it.
-  return !GENERATED_ID.test(nodeId) && (await outdatedPods(ctx)).length > 0;
+  return !isGeneratedId(nodeId) && (await outdatedPods(ctx)).length > 0;
 }
 
 async function saveNodeId(ctx: StepContext, id: string, node: string | undefined): Promise<void> {

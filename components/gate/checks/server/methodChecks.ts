@@ -16,15 +16,15 @@ import {
 } from "../check";
 import { valueOr } from "../../read/observed";
 import { cutoverIsUnderWay, isDataMigrated, hasNewKeys } from "../../derived/progress";
-import { getsClusterValues } from "../../derived/raftSource";
+import { getsClusterValues, idToSave } from "../../derived/raftSource";
 import type { ClusterState } from "../../read/clusterState";
-import { dependsOnPod, isFixedId } from "../../../openbao/config/raftStorage";
+import { dependsOnPod } from "../../../openbao/config/raftStorage";
 import { withServer } from "../shared/withServer";
 import { amount } from "../../../text/text";
 import { docsPath, kubectl, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { askToSet, type RemedyPart } from "../../../config/remedy";
-import { applyValues, runStage } from "../shared/remedyParts";
+import { applyValues, restartServer, runStage } from "../shared/remedyParts";
 import { phaseOf } from "../../../run/phase";
 import { headlessService } from "../../../chart/objects";
 import { keepRest, VALUES } from "../../../chart/values";
@@ -48,18 +48,17 @@ export const methodChecks: readonly Check[] = [
     judge: (state, config) => {
       const { release } = config;
       const expected = "a volume that a Job on the server's node can mount while the server is running";
-      const { nodeId = "" } = valueOr(state.serverConfig, undefined) ?? {};
-      const savesId = nodeId !== "" && getsClusterValues(state) && isFixedId(nodeId, release);
-      if (!savesId && (!state.method.fromFileStorage || isDataMigrated(state)))
+      const nodeId = idToSave(state, release);
+      if (nodeId === undefined && (!state.method.fromFileStorage || isDataMigrated(state)))
         return notApplicable("no Job needs the volume of the running server");
       return judgeObserved(state.claims, expected, (claims) => {
         const modes = claims.find((one) => one.name === `data-${release}-0`)?.accessModes ?? [];
         const found = modes.join(", ") || "no access mode";
         if (!modes.includes("ReadWriteOncePod")) return pass(found, expected);
-        if (!savesId) return fail(found, expected);
+        if (nodeId === undefined) return fail(found, expected);
         return fail(found, expected, [
           ...removeNodeId(state, config, nodeId),
-          "The server needs no restart.",
+          ...restartServer(config, state),
         ]);
       });
     },
@@ -340,7 +339,7 @@ function removeNodeId(state: ClusterState, config: MigrationConfig, id: string):
   return [
     "First save the id on the node's data volume, so that the node keeps it:",
     kubectl(["exec", `${config.release}-0`, "--", "sh", "-c", script, id, folder]),
-    "Then remove node_id from the storage block of the server config.",
+    "Then remove any node_id from the storage block of the server config.",
     applyValues(config),
   ];
 }

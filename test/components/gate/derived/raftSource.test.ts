@@ -14,6 +14,7 @@ import {
   STATEFUL_SET,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
+import { outdated } from "../../../support/fixtures/sickServers";
 import { printed } from "../../../support/printed";
 import { withTransitMount } from "../checks/planted/clientHazards";
 
@@ -91,6 +92,14 @@ for (const mode of ["standalone", "ha"])
         );
       assert.deepEqual(await complaints(alone("first")), ["data-claim-shared: ReadWriteOncePod"]);
       for (const id of ["HOSTNAME", "openbao-0"]) assert.deepEqual(await complaints(alone(id)), []);
+    });
+
+    it("also asks for that while the pod may still have its id from an earlier config", async () => {
+      const fixture = bareNode(mode).patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+        spec: { accessModes: ["ReadWriteOncePod"] },
+      });
+      assert.deepEqual(await complaints(fixture), []);
+      assert.deepEqual(await complaints(outdated(fixture)), ["data-claim-shared: ReadWriteOncePod"]);
     });
 
     it("is told to store its cached transit keys before any restart that a remedy asks for", async () => {
