@@ -13,10 +13,11 @@ const TRIES = 3;
 
 /** Returns true if the user answers yes. The question has no default, so that a stray Enter decides nothing. */
 export async function askDecision(
-  { text, question }: Pick<Decision, "text" | "question">,
+  { text, question, whyRehearse }: Pick<Decision, "text" | "question" | "whyRehearse">,
   io: Dialogue,
 ): Promise<boolean> {
-  io.show(["", ...prose(text)].join("\n"));
+  // The question about a missing rehearsal continues the paragraph that says why none has run.
+  io.show([...(whyRehearse === undefined ? [""] : []), ...prose(text)].join("\n"));
   for (let triesLeft = TRIES; triesLeft > 0; triesLeft--) {
     const answer = (await io.ask(`${question} [y/n] `))?.trim() ?? "no";
     if (/^(?:y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);

@@ -165,7 +165,7 @@ function fileStorage({ claim }: Volume, { stage }: MigrationConfig, hasLanded: b
     found: `The claim ${claim.name} keeps the old file storage.`,
     fix: hasLanded
       ? "Once you trust the new cluster, delete that storage and its copies:"
-      : `You can delete that storage and its copies after stage land: ${docsPath("migrating.md#remove-the-old-file-storage")}`,
+      : `You can delete that storage and its copies after stage land: ${docsPath("migrating.md#remove-the-old-storage")}`,
     commands: hasLanded
       ? [setConfig({ "cleanup.fileData": claim.name }), own("stage", stage === "harden" ? stage : "land")]
       : [],

@@ -44,7 +44,8 @@ export function lastScreen(
   return [
     "",
     ...statusLines(showsDuties ? rest : withoutUpgrade, paint, !hasReported),
-    ...runEnding(history, afterUpdate),
+    // After stage land, the result continues the paragraph which says that the migration is permanent.
+    ...runEnding(history, afterUpdate).slice(showsDuties ? 1 : 0),
     ...(showsDuties ? ["", ...dutyLines(duties, place)] : []),
     // A status has no duties if it may be that of another cluster.
     ...(duties !== undefined && diagnosis.served === true

@@ -19,7 +19,7 @@ import { waiverOf } from "../waivers";
 
 export const TASKS_TITLE = "Still to do";
 
-const CLEANUP_PAGE = "migrating.md#remove-the-old-file-storage";
+const CLEANUP_PAGE = "migrating.md#remove-the-old-storage";
 
 export interface OpenTask {
   /** Whole sentences that say what is left. */
