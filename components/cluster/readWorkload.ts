@@ -398,7 +398,10 @@ function isCrashing(status: unknown): boolean {
   return runTimeMs(previous) < START_MS;
 }
 
-/** Returns true if the chart gives this container its pod's name as the node id. A variable of the user's has a value. */
+/**
+ * Returns true if the chart gives this container its pod's name as the node id. The chart sets BAO_RAFT_NODE_ID with
+ * `valueFrom`, so a variable with a literal `value` is the user's own.
+ */
 export function setsNodeId(server: unknown): boolean {
   const isOfChart = (one: unknown): boolean =>
     textAt(one, "name") === "BAO_RAFT_NODE_ID" && at(one, "value") === undefined;

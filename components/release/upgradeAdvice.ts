@@ -69,6 +69,6 @@ function changeFiles(
   const settings = new Intl.ListFormat("en").format(
     Object.entries(values).map(([path, value]) => `${path} to ${value}`),
   );
-  // In a wrapper chart, the values are below a key that may be unknown here. The migration's values show the place.
+  // A wrapper chart nests OpenBao's values below a key that may be unknown here, so the advice points to the values for Raft.
   return `If that passes, set${version} ${settings} beside the values for Raft, ${where}. Keep this change from servers on file storage.`;
 }

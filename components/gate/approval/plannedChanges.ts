@@ -59,7 +59,7 @@ export async function readChanges(
     const isCount = path.join(".") === VALUES.replicas;
     const first = isFlipped ? undefined : (at(layer, ...path) ?? (isCount ? 1 : undefined));
     const [from, to] = [at(present, ...path), isCount && due.includes("replicas") ? config.replicas : first];
-    // The chart's default is false, so only a value that was true changes.
+    // The chart's default for setNodeId is false, so writing false is a change only if the user had set it to true.
     const isDefault = to === false && path.join(".") === VALUES.setNodeId && !(readsValues && from === true);
     if (to === undefined || to === from || isDefault) return [];
     // A user who applied the final count in stage cutover would start empty nodes.

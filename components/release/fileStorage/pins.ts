@@ -32,7 +32,7 @@ export function pinsRecord(release: Release, pins: Pins): Record<string, string>
   return { [PINS_ANNOTATION]: Object.keys({ ...pinsOf(release), ...pins }).join(",") };
 }
 
-/** Returns the names of those of the two values that these Helm values leave to the chart's defaults. */
+/** Returns which of the image tag and the server config these Helm values leave to the chart's defaults. */
 export function leftToChart(values: unknown): string[] {
   return PIN_NAMES.filter((name) => !valueIn(values, name));
 }
