@@ -60,10 +60,11 @@ export function restartServer(config: MigrationConfig, state: ClusterState | und
   ];
 }
 
+/** The server config is no evidence here, because the pod may have started with an earlier one. */
 function mayHoldUnstoredKeys(state: ClusterState): boolean {
+  const { affectedMounts: mounts } = state;
   const isOnRaft = server0(state)?.seal.storageType === "raft";
-  const isCaching = valueOr(state.serverConfig, undefined)?.cache !== "disabled";
-  return isOnRaft && isCaching && valueOr(state.affectedMounts, undefined)?.["transit-cache"] !== undefined;
+  return isOnRaft && (!mounts.known || mounts.value["transit-cache"] !== undefined);
 }
 
 /** Returns true if a new pod of the first server is known to open the store that it is serving now. */

@@ -143,7 +143,7 @@ export const fluxUpgradeChecks: readonly Check[] = [
       `Put the credential into a Secret of its own, and pass it to the pod with ${VALUES.extraSecretEnvironmentVars}. In the same change, refer to it in the server config as "env://NAME". Wait until Flux has applied both.`,
       keepRest(VALUES.extraSecretEnvironmentVars),
       ...restartServer(config, state),
-      'An audit device of the type "http" always counts as a credential. If its address and headers contain none, waive this check.',
+      'An audit device of the type "http" always counts as a credential. Waive this check only if its address, its headers and the rest of the config contain none.',
     ],
   },
   // See fluxcd/pkg chartutil, ChartValuesFromReferences.

@@ -110,6 +110,13 @@ for (const mode of ["standalone", "ha"])
         /^Store the transit keys first[^]+delete pod/,
       );
       assert.match(await restart(bareNode(mode)), /^Then restart the server/);
+      const pending = withTransitMount(bareNode(mode, nodeConfig("", "disable_cache = true\n")));
+      assert.match(await restart(pending), /^Store the transit keys first/);
+      const unread = {
+        ...(await bareNode(mode).readState(CONFIG)),
+        affectedMounts: { known: false, why: "denied" },
+      };
+      assert.match(printed(restartServer(CONFIG, unread as never)), /^Store the transit keys first/);
     });
 
     it("still warns of cached transit keys while only the ConfigMap has disabled the cache", async () => {
