@@ -376,7 +376,7 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Delete that policy, also from Git, or add a policy of your own that allows the clients.",
   ],
   F105: [
-    "The Helm values for Raft add Services or change routes, which changes how clients reach OpenBao.",
+    "The Helm values for Raft add Services or change routes, which changes how clients reach OpenBao, or opens a new way in from outside.",
     "Change the Helm value or grant the permission that the message names, before you run stage cutover.",
   ],
   F106: [

@@ -10,6 +10,7 @@ import { whyNodeRestarts } from "../derived/raftSource";
 import { startDelays } from "../derived/startDelays";
 import { activeService } from "../../chart/objects";
 import { dueStages } from "./dueStages";
+import { isServerExposed } from "../derived/exposedServer";
 
 export function describeVolumeMove({ volumes }: ClusterState): string | undefined {
   return valueOr(volumes, []).some(({ isCsi }) => isCsi)
@@ -86,7 +87,11 @@ export function describeFailover(
   const isOfEarlierRelease = hasLeftOldStore(state) && lacksSetting && !config.standbyReads;
   const restartsStandbys = unsealMethodIn(state, config) !== "people" && !isOfEarlierRelease;
   if (!due.includes("verify") || config.replicas === 1 || restartsStandbys) return undefined;
-  return `in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds. Clients of Service ${activeService(config.release)} do not`;
+  const loss =
+    "in the test of stage verify, a client that has connected to one of the new nodes can lose requests for one or two seconds";
+  return isServerExposed(state, config)
+    ? loss
+    : `${loss}. Clients of Service ${activeService(config.release)} do not`;
 }
 
 /**

@@ -79,7 +79,7 @@ function withLeader(facts: StatusFacts, config: MigrationConfig, leader: string)
       : [];
   const unlabelled = missingActiveLabel(facts, leader);
   const next = nextStartOf(facts);
-  const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts) : undefined;
+  const left = isLeftAhead(facts, leader) ? leftValuesAdvice(facts, config.release) : undefined;
   // The steps only ever switch between file storage and Raft.
   const isOwnChange = changesStorage(facts) && valueOr(facts.renderedStorage, undefined) !== "pebbledb";
   if (next.opensStore === false && (left !== undefined || !isOwnChange))

@@ -10,6 +10,7 @@ import type { StatusFacts } from "../read/readStatusFacts";
 import type { Finding } from "./finding";
 import { phaseOf } from "../../run/phase";
 import { ACTIVE_LABEL } from "../../chart/objects";
+import { isServerExposed } from "../derived/exposedServer";
 
 /** Returns true if the server config selects Raft although `pod` runs on file storage. */
 function isAheadOf(facts: StatusFacts, pod: string): boolean {
@@ -33,14 +34,14 @@ export function isLeftAhead(facts: StatusFacts, pod: string): boolean {
 }
 
 /** A user who has just applied the values that the cutover asked for continues it. Everybody else takes them back first. */
-export function leftValuesAdvice(facts: StatusFacts): Pick<Finding, "evidence" | "remedy"> {
+export function leftValuesAdvice(facts: StatusFacts, release: string): Pick<Finding, "evidence" | "remedy"> {
   const last = valueOr(facts.journal, []).at(-1);
   const { asked }: EveryStep = last?.observed ?? {};
   const isAsked = asked === "set" || (last?.step === "ask-raft-values" && last.beat === "done");
   // The checks stop a cutover whose values the user's tool has applied only in part.
   const isComplete =
     valueOr(facts.statefulSet, undefined)?.setsNodeId === true &&
-    valueOr(facts.activeEndpoints, undefined)?.exists !== false;
+    (valueOr(facts.activeEndpoints, undefined)?.exists !== false || isServerExposed(facts, { release }));
   if (isAsked && isComplete)
     return {
       evidence: [

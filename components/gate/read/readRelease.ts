@@ -57,10 +57,9 @@ export interface ReleaseView extends HelmReleaseView {
     readonly count: number;
     readonly type: string;
     readonly clusterIp: boolean;
-    /**
-     * True if the chart creates the Service for the active node, and the server may label its own pod for
-     * that Service.
-     */
+    /** True if the server may label its own pod, which the Service for the active node selects. */
+    readonly labelsLeader: boolean;
+    /** True if the chart creates that Service. */
     readonly active: boolean;
   };
   readonly chart: string;
@@ -117,7 +116,8 @@ function addedServices(values: unknown): ReleaseView["addedServices"] {
   return {
     count: [VALUES.activeServiceEnabled, VALUES.standbyServiceEnabled].filter(hasService).length,
     type: textAt(valueIn(values, VALUES.serviceType)) ?? "ClusterIP",
-    active: hasService(VALUES.activeServiceEnabled) && isOn(VALUES.serviceDiscoveryEnabled),
+    active: hasService(VALUES.activeServiceEnabled),
+    labelsLeader: isOn(VALUES.serviceDiscoveryEnabled),
     clusterIp: (textAt(valueIn(values, VALUES.serviceClusterIp)) ?? "") !== "",
   };
 }

@@ -1,16 +1,17 @@
 // Before: all nodes of the Raft cluster are running.
-// After: the active Service has one endpoint, and each node has answered a read. Each data volume has 32 MiB
+// After: the active Service, if there is one, has one endpoint, and each node has answered a read. Each data volume has 32 MiB
 // free, and each audit log can be written: a full audit volume blocks every request, although the health
 // endpoint still returns 200. A ReadWriteOncePod volume cannot be tested.
 import { lookUpToken, unexpected } from "../../openbao/openBaoStatus";
 import { testVolumes } from "../auditVolumes";
 import type { Facts, Step, Observation } from "../../run/step";
 import { untilServer } from "../../server/crashLog";
-import { podsBehind, listEndpointSlices } from "../../server/endpoints";
+import { podsBehind, listEndpointSlices, listServices } from "../../server/endpoints";
 import { readServerState, podNames } from "../../server/serverState";
 import { until } from "../../run/until";
 import { activeService } from "../../chart/objects";
 import { VALUES } from "../../chart/values";
+import { exposureOf } from "../../cluster/exposure";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -67,7 +68,12 @@ export const services: Step<"services", [], Facts<"services">> = {
   },
 
   async verify(ctx, volumes): Promise<Facts<"services">> {
-    const name = activeService(ctx.input.release);
+    const { release, replicas } = ctx.input;
+    const name = activeService(release);
+    const existing = new Map((await listServices(ctx)).map((one) => [one.metadata?.name, one]));
+    // The active Service would be a second way in from outside, so the user may have disabled it.
+    if (!existing.has(name) && exposureOf(existing.get(release)) !== undefined)
+      return { replicas, ...volumes };
     const timeoutSeconds = Math.min(SETTLE_SECONDS, ctx.input.podTimeoutSeconds);
     const endpoints = await until("the active Service to have one endpoint", timeoutSeconds, async () => {
       const slices = await listEndpointSlices(ctx, name);
@@ -80,6 +86,6 @@ export const services: Step<"services", [], Facts<"services">> = {
       const names = podsBehind(slices);
       return names.length === 1 ? { value: names } : { seen: names.join(", ") || "none" };
     });
-    return { activeService: name, endpoints, replicas: ctx.input.replicas, ...volumes };
+    return { activeService: name, endpoints, replicas, ...volumes };
   },
 };

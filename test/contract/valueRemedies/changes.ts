@@ -134,6 +134,7 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     /livenessProbe\.httpGet\.path=/,
     LIVENESS,
   ),
+  "server.ingress.activeService": set(false, /^[-+~]?\.?Ingress\/openbao\./, RAFT),
   "server.nodeSelector": add({ added: "true" }),
   "server.podManagementPolicy": set("Parallel", /podManagementPolicy=/),
   "server.postStart": add(["added"]),

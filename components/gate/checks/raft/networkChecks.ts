@@ -26,6 +26,7 @@ import { waive } from "../../waivers";
 import { runStage, stayWithOneNode } from "../shared/remedyParts";
 import { ACTIVE_LABEL, activeService, headlessService } from "../../../chart/objects";
 import { keepRest, VALUES } from "../../../chart/values";
+import { isServerExposed } from "../../derived/exposedServer";
 
 const LET_POOL_GROW =
   "Make sure that the limits of the node pool allow the new nodes. A follower that gets no node within podTimeoutSeconds is removed again, and OpenBao stays available.";
@@ -294,6 +295,8 @@ export const networkChecks: readonly Check[] = [
     examines: "EndpointSlices of Service <release>-active",
     judge: (state, { release }) => {
       const expected = "exactly one pod behind the active Service";
+      if (isServerExposed(state, { release }) && valueOr(state.activeEndpoints, undefined)?.exists === false)
+        return notApplicable("the active Service is disabled, because it would be reachable from outside");
       if (!isPastStage(state, "replicas"))
         return notApplicable("the active Service is checked after stage replicas");
       return judgeObserved(state.activeEndpoints, expected, ({ pods }) =>

@@ -27,6 +27,7 @@ import { applyValues, restartServer, stayWithOneNode, showQuotas } from "../shar
 import { wholeSecurityContext } from "../shared/valuesRemedy";
 import { activeService, headlessService } from "../../../chart/objects";
 import { keepRest, VALUES } from "../../../chart/values";
+import { isServerExposed } from "../../derived/exposedServer";
 
 /**
  * Checks what the chart and the server need on Raft but not on file storage. Without these checks, a problem
@@ -55,19 +56,19 @@ export const raftStartChecks: readonly Check[] = [
         if (exists) return pass(`${service} exists`, expected);
         // If this program applies the values, a run may have died before they were rendered. The next run
         // applies them again, so it only matters whether that can succeed.
-        if (deliveryOf(config).userAppliesValues)
+        if (deliveryOf(config).userAppliesValues && !isServerExposed(state, config))
           return judgeObserved(state.services, expected, () =>
             fail(`the values for Raft are applied, but there is no ${service}`, expected),
           );
       }
       return judgeExisting(state.release, "the release", expected, ({ addedServices }) => {
-        const { count, type, clusterIp, active } = addedServices;
-        if (!active)
+        const { count, type, clusterIp, active, labelsLeader } = addedServices;
+        if (!labelsLeader || !(active || isServerExposed(state, config)))
           return fail(
             "the leader's Service is disabled, or the leader's pod would not get the label that the Service selects",
             expected,
           );
-        if (clusterIp)
+        if (clusterIp && count > 0)
           return fail(
             `${VALUES.serviceClusterIp} is set, and every Service would get that same address`,
             expected,

@@ -15,14 +15,20 @@ import {
   type Check,
   type Judgement,
 } from "../check";
-import { amount } from "../../../text/text";
+import { amount, clean } from "../../../text/text";
 import { docsPath, pulumi } from "../../../config/commands";
 import { applyValues, stayWithOneNode } from "../shared/remedyParts";
-import { ACTIVE_LABEL, standbyService } from "../../../chart/objects";
+import { ACTIVE_LABEL, activeService, standbyService } from "../../../chart/objects";
 import { VALUES } from "../../../chart/values";
+import { waive } from "../../waivers";
+import { isServerExposed } from "../../derived/exposedServer";
+import type { MigrationConfig } from "../../../config/configSchema";
+import type { RemedyPart } from "../../../config/remedy";
 
 const UNDECIDED =
   "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";
+
+const KEEP_ROUTES = `To keep the chart's Ingress or route on the present Service, set ${VALUES.ingressToActive} to false, or the value activeService of your route and its TLS policy.`;
 
 /**
  * Checks with dry runs, before the server is stopped, that the API server will accept the objects that the
@@ -129,7 +135,8 @@ export const raftWriteChecks: readonly Check[] = [
     severity: "block",
     waivable: true,
     examines: `routes and Services that the values for Raft change, a dry run of the label ${ACTIVE_LABEL}, and host names of external-dns`,
-    judge: ({ raftWrites, method }, config) => {
+    judge: (state, config) => {
+      const { raftWrites, method } = state;
       const { namespace, release } = config;
       const expected = "every route and Service keeps reaching the server until the cutover stops it";
       return judgeObserved(raftWrites, expected, ({ routes, services }) => {
@@ -140,6 +147,13 @@ export const raftWriteChecks: readonly Check[] = [
             `Set ${VALUES.standbyServiceEnabled} to false.`,
             applyValues(config),
           ]);
+        }
+        const active = activeService(release);
+        const hasActive = [...services, ...valueOr(state.services, [])].some(({ name }) => name === active);
+        const stranded = (routes?.names ?? []).filter((name) => !name.startsWith("Service"));
+        if (!hasActive && stranded.length > 0 && isServerExposed(state, config)) {
+          const found = `${shortList(stranded)} would use Service ${active}, which is disabled`;
+          return fail(found, expected, [KEEP_ROUTES, applyValues(config)]);
         }
         // On the other migration methods the values are applied after the stop.
         if (routes === undefined || method.startsEmpty)
@@ -154,25 +168,37 @@ export const raftWriteChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["F105"],
-      loss: "each load balancer costs money and exposes OpenBao at one more address. A load balancer that requests a fixed address does not get it",
+      loss: "OpenBao becomes reachable from outside the cluster at new addresses or node ports, which your firewall rules and source ranges may not cover",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
-    examines: "the type of the Services that the values for Raft add",
-    judge: ({ raftWrites }) => {
-      const names = (valueOr(raftWrites, undefined)?.services ?? []).flatMap((one) =>
-        one.isLoadBalancer ? one.name : [],
-      );
-      return names.length === 0
-        ? pass("none", "no new load balancer")
-        : fail(
-            `the chart adds ${names.join(" and ")} with type LoadBalancer, like ${VALUES.service}`,
-            "no new load balancer",
-          );
+    examines:
+      "whether the Services that the values for Raft add are load balancers, have node ports or external IPs, or are annotated to be exposed",
+    judge: (state, config) => {
+      const expected = "no new Service that is reachable from outside the cluster";
+      return judgeObserved(state.raftWrites, expected, ({ services, routes }) => {
+        const exposed = services.filter(({ exposure }) => exposure !== undefined);
+        if (exposed[0] === undefined) return pass("none", expected);
+        return fail(
+          `the chart would add ${exposed.map(({ name }) => `Service ${name}`).join(" and ")} with ${clean(exposed[0].exposure ?? "")}`,
+          expected,
+          closedServicesRemedy(config, state.takenAt, routes !== undefined),
+        );
+      });
     },
-    remedy: `Set ${VALUES.standbyServiceEnabled} to false in the Helm values. To avoid both load balancers, set ${VALUES.serviceType} to ClusterIP, and use the UI's Service as the load balancer (${VALUES.uiEnabled} and ${VALUES.uiServiceType}), which gets another address.`,
+    remedy: (config, now) => closedServicesRemedy(config, now, true),
   },
 ];
+
+function closedServicesRemedy(config: MigrationConfig, now: string, hasRoutes: boolean): RemedyPart[] {
+  return [
+    `Set ${VALUES.activeServiceEnabled} and ${VALUES.standbyServiceEnabled} to false in the Helm values. That changes nothing for the present server, and clients keep its address.`,
+    ...(hasRoutes ? [KEEP_ROUTES] : []),
+    applyValues(config),
+    "If you want these Services, and have restricted who can reach them, waive this check instead:",
+    waive("added-load-balancers", "The new Services may be reachable from outside", config, now),
+  ];
+}
 
 function judgeLabel(
   { names, label }: NonNullable<RaftWritesView["routes"]>,

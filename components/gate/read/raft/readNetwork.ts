@@ -1,11 +1,14 @@
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
 import { selectorMatchesLabels } from "../../../cluster/selector";
+import { exposureOf } from "../../../cluster/exposure";
 
 export interface ServiceView {
   readonly name: string;
   readonly selector: Readonly<Record<string, string>>;
   readonly headless: boolean;
   readonly publishesNotReady: boolean;
+  /** Present if it is reachable from outside the cluster. */
+  readonly isExposed?: true;
   /** The names of its annotations. */
   readonly annotations: readonly string[];
 }
@@ -16,6 +19,7 @@ export function serviceView(object: unknown): ServiceView {
     selector: labelsAt(object, "spec", "selector"),
     headless: textAt(object, "spec", "clusterIP") === "None",
     publishesNotReady: booleanAt(object, "spec", "publishNotReadyAddresses") === true,
+    ...(exposureOf(object) !== undefined && { isExposed: true }),
     annotations: Object.keys(labelsAt(object, "metadata", "annotations")),
   };
 }

@@ -1,6 +1,6 @@
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { dryRun, type DryRun, type PlannedWrite } from "../../../cluster/dryRun";
-import { labelsAt, nameOf, textAt } from "../../../cluster/fields";
+import { labelsAt, nameOf } from "../../../cluster/fields";
 import type { KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { collectionPath, resourceOf } from "../../../cluster/paths";
@@ -24,6 +24,7 @@ import { isAllowed } from "../cluster/readAccess";
 import { merged } from "../../../release/values/mergeValues";
 import { renderWithHelm, whyHelmCannotAdopt } from "../../deliveries/helm/helmWrites";
 import { nodeIdPatch } from "../../../chart/raftRendering";
+import { exposureOf } from "../../../cluster/exposure";
 
 /** The API server's answer to a dry run of one change that the Helm values for Raft will cause. */
 export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
@@ -37,7 +38,8 @@ export interface WriteView extends Pick<DryRun, "what" | "answer" | "words"> {
 /** A Service that the chart adds. */
 export interface AddedService {
   readonly name: string;
-  readonly isLoadBalancer: boolean;
+  /** What makes the Service reachable from outside the cluster. */
+  readonly exposure: string | undefined;
   /** The host name that external-dns publishes for the Service. */
   readonly hostName?: string;
 }
@@ -210,6 +212,5 @@ function viewOf({ what, answer, words }: DryRun): WriteView {
 function addedService({ object }: PlannedWrite): AddedService {
   const annotations = Object.entries(labelsAt(object, "metadata", "annotations"));
   const [, hostName] = annotations.find(([key]) => /^external-dns\b.*[/-]hostname$/.test(key)) ?? [];
-  const isLoadBalancer = textAt(object, "spec", "type") === "LoadBalancer";
-  return { name: nameOf(object), isLoadBalancer, ...(hostName !== undefined && { hostName }) };
+  return { name: nameOf(object), exposure: exposureOf(object), ...(hostName !== undefined && { hostName }) };
 }

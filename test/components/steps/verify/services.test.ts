@@ -40,6 +40,12 @@ describe("step services (I34)", () => {
 describe("step services, when it checks the active Service (I34),", () => {
   const SLICES = "/apis/discovery.k8s.io/v1/namespaces/openbao/endpointslices";
 
+  it("does without it if the server's own Service is reachable from outside", async () => {
+    const { kube, context } = new StepFixture("services").onRaft();
+    kube.put(`${NS}/services/openbao`, { spec: { type: "NodePort" } });
+    assert.deepEqual(await services.verify(context, {}), { replicas: 3 });
+  });
+
   it("counts a pod once if it is in both an IPv4 and an IPv6 EndpointSlice", async () => {
     const { kube, context } = new StepFixture("services").onRaft();
     for (const family of ["ipv4", "ipv6"])

@@ -1,5 +1,11 @@
 import { KubeError } from "../../../../../components/cluster/kubeClient";
-import { NS, raftFixture, STATEFUL_SET, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  NS,
+  raftFixture,
+  RELEASE,
+  STATEFUL_SET,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
 import { refuse } from "./admissionHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -147,6 +153,34 @@ export const raftWriteHazards: readonly PlantedHazard[] = [
     title: "a Service of type LoadBalancer, to which the chart will add two more load balancers",
     beside: ["sealed-traffic"],
     plant: (fixture) => withIngress(fixture, { type: "LoadBalancer" }),
-    found: /^the chart adds openbao-active and openbao-standby with type LoadBalancer/,
+    found: /^the chart would add Service openbao-active and Service openbao-standby with type LoadBalancer/,
+    remedy: /server.service.active.enabled and server.service.standby.enabled to false/,
+  },
+  {
+    check: "added-load-balancers",
+    title: "a Service of type NodePort, to which the chart will add further ports on every node",
+    beside: ["sealed-traffic"],
+    plant: (fixture) => withIngress(fixture, { type: "NodePort" }),
+    found: /with type NodePort$/,
+  },
+  {
+    check: "added-load-balancers",
+    title: "an annotation that publishes the Service through a tunnel, which the new Services would inherit",
+    beside: ["sealed-traffic"],
+    plant: (fixture) => withIngress(fixture, {}, { annotations: { "tailscale.com/expose": "true" } }),
+    found: /with the annotation tailscale.com\/expose$/,
+  },
+  {
+    check: "clients-served",
+    title: "an Ingress that would lead to the active Service, which the user has disabled (I7)",
+    beside: ["sealed-traffic"],
+    plant: (fixture) => {
+      const service = { active: { enabled: false }, standby: { enabled: false } };
+      withIngress(fixture, { type: "NodePort" }).patch(RELEASE, {
+        spec: { values: { server: { service } } },
+      });
+    },
+    found: /^Ingress openbao would use Service openbao-active, which is disabled/,
+    remedy: /server.ingress.activeService to false/,
   },
 ];
