@@ -39,6 +39,7 @@ import { until } from "../run/until";
 import { OUR_LABELS } from "../cluster/fieldOwners";
 import { withRemedy } from "../config/remedy";
 import { evenIfResumed } from "../access/underLease";
+import { ownSecret } from "../cluster/ownSecret";
 
 const MOUNT = { name: "bao", mountPath: "/bao" };
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -342,13 +343,10 @@ async function createFilesSecret(
   const name = metadata?.name ?? "";
   await removeIfExists(kube, `${path}/${name}`);
   const owner = { apiVersion: "batch/v1", kind: "Job", name, uid: metadata?.uid };
-  const data = Object.entries(files).map(([file, text]) => [file, Buffer.from(text).toString("base64")]);
-  await kube.create<KubeObject & { metadata: { ownerReferences: object[] }; data: object }>(path, {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { name, labels: OUR_LABELS, ownerReferences: [owner] },
-    data: Object.fromEntries(data) as object,
-  });
+  const data = Object.entries(files).map(
+    ([file, text]) => [file, Buffer.from(text).toString("base64")] as const,
+  );
+  await kube.create(path, ownSecret({ name, ownerReferences: [owner] }, Object.fromEntries(data)));
 }
 
 /**

@@ -3,7 +3,6 @@
 import type { V1Affinity, V1PodTemplateSpec, V1StatefulSet } from "@kubernetes/client-node";
 import { CHART_REVISION, hasCopyContainer, withoutCopyContainer } from "../cluster/copyContainer";
 import { dryRun } from "../cluster/dryRun";
-import { OUR_LABELS } from "../cluster/fieldOwners";
 import { isTransient, KubeError, removeIfExists, type KubeReader } from "../cluster/kubeClient";
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath, secretsPath, statefulSetsPath } from "../cluster/paths";
@@ -22,6 +21,7 @@ import { readStatefulSet } from "./serverPods";
 import { removeHolderPod } from "./volumeHolder";
 import { CONFIG_KEY } from "../chart/objects";
 import { VALUES } from "../chart/values";
+import { ownSecret } from "../cluster/ownSecret";
 
 type StatefulSet = V1StatefulSet & KubeObject;
 
@@ -83,12 +83,10 @@ export async function addCopyContainer(ctx: StepContext, job: NodeJob): Promise<
   await ctx.journal.append({ step: "stop", beat: "act", observed });
   try {
     await removeScripts(ctx);
-    await kube.create<KubeObject & { data: object }>(secretsPath(input.namespace), {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: SCRIPTS_SECRET, labels: OUR_LABELS },
-      data: Object.fromEntries(files.map(([name, text]) => [name, Buffer.from(text).toString("base64")])),
-    });
+    const data = Object.fromEntries(
+      files.map(([name, text]) => [name, Buffer.from(text).toString("base64")]),
+    );
+    await kube.create(secretsPath(input.namespace), ownSecret({ name: SCRIPTS_SECRET }, data));
     const patched = await changeTemplate(ctx, async (set) =>
       templateWithCopy({ set, withUser: await withImageUser(kube, set), expectedFiles }, job, settings),
     );

@@ -38,6 +38,7 @@ import { proveTarget, type ProvenTarget } from "../access/provenTarget";
 import { serverClient } from "../access/serverClients";
 import { uncheckedWriter } from "../access/uncheckedWriter";
 import { underLease } from "../access/underLease";
+import { correctEarlierSecrets } from "./earlierSecrets";
 
 export const EXIT = { done: 0, unexpected: 1, refused: 10, timedOut: 11 } as const;
 
@@ -153,6 +154,7 @@ export async function runWithNext(
   try {
     const result = await (spansOutage(id) ? whileVolumesFollow(first, runAll) : runAll());
     await removeLeftJobs(first, false);
+    await correctEarlierSecrets(first);
     return result;
   } catch (error) {
     await removeLeftJobs(first, true);

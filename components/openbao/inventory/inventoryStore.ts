@@ -1,10 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { KubeError, type KubeClient, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
 import type { Inventory } from "./entries";
 import { packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
 import { secretsPath } from "../../cluster/paths";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { ownSecret, type SecretObject } from "../../cluster/ownSecret";
 
 const PREFIX = "openbao-raft-migration-inventory";
 const KEY_NAME = `${PREFIX}-key`;
@@ -24,12 +23,6 @@ const GENERATIONS = ["a", "b"] as const;
  * key, its value is "key".
  */
 const LABEL = "openbao-raft-migration/inventory";
-
-interface SecretObject extends KubeObject {
-  type?: string;
-  immutable?: boolean;
-  data?: Record<string, string>;
-}
 
 interface Index {
   readonly generation: string;
@@ -169,14 +162,7 @@ function buildSecret(
   data: Record<string, string>,
   immutable: boolean,
 ): SecretObject {
-  return {
-    apiVersion: "v1",
-    kind: "Secret",
-    metadata: { name, namespace, labels: { ...OUR_LABELS, [LABEL]: label } },
-    type: "Opaque",
-    ...(immutable && { immutable }),
-    data,
-  };
+  return { ...ownSecret({ name, namespace, labels: { [LABEL]: label } }, data), ...(immutable && { immutable }) };
 }
 
 function decodeField(secret: SecretObject, field: string): Buffer {

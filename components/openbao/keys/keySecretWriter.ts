@@ -10,9 +10,8 @@ import {
 } from "./keySecret";
 import { bareValue, storedKeys } from "./storedKeys";
 import { isTransient, KubeError, type KubeClient, type KubeReader } from "../../cluster/kubeClient";
-import type { KubeObject } from "../../cluster/kubeObject";
 import { secretsPath } from "../../cluster/paths";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { backupExclusionsOf, ownSecret, type SecretObject } from "../../cluster/ownSecret";
 import { kubectl, pipe, type Command } from "../../config/commands";
 import { withRemedy } from "../../config/remedy";
 import { conceal } from "./concealed";
@@ -27,12 +26,6 @@ const DISABLE_FLUX_RECONCILE = { "kustomize.toolkit.fluxcd.io/reconcile": "disab
  * minute (hazard F11).
  */
 const KEEP_TRYING_SECONDS = 120;
-
-interface SecretObject extends KubeObject {
-  type?: string;
-  immutable?: boolean;
-  data?: Record<string, string>;
-}
 
 /**
  * Thrown when keys cannot be written to their Secret, usually because it already contains other keys or was
@@ -84,7 +77,7 @@ export async function backUpKeySecret(
   const unsealKey = shareNames(ref).map((key) => text(current, key));
   const copy =
     name ?? `${ref.name}-kept-${fingerprintKeys(unsealKey.join(" "), text(current, ref.rootToken))}`;
-  await createIfAbsent(kube, namespace, { ...secret(copy, kept), immutable: true });
+  await createIfAbsent(kube, namespace, { ...secret(copy, kept, current), immutable: true });
   if (!(await isCopied(kube, namespace, ref, copy))) {
     // The command in the remedy overwrites the current keys, which may be the only keys of another store.
     // Back them up first.
@@ -132,7 +125,8 @@ export async function putCopyBack(
   const current = await kube.find<SecretObject>(secretsPath(namespace, ref.name));
   const known = await backUpKeySecret(kube, namespace, ref);
   const data = Object.fromEntries(dataKeyNames(ref).map((key) => [key, kept.data?.[key] ?? ""]));
-  if (current === undefined) return void (await kube.create(secretsPath(namespace), secret(ref.name, data)));
+  if (current === undefined)
+    return void (await kube.create(secretsPath(namespace), secret(ref.name, data, kept)));
   // This resourceVersion makes the API server reject the write if the keys have changed since they were
   // backed up.
   const resourceVersion = known?.resourceVersion ?? current.metadata?.resourceVersion;
@@ -246,7 +240,7 @@ export async function prepareKeyWriter(
     return kube.mergePatch(secretsPath(namespace, ref.name), { metadata, data }, query);
   };
   await write({ unsealKey: conceal(PLACEHOLDER), rootToken: conceal(PLACEHOLDER) }, true);
-  return (keys) => saveKeysOrFallBack(kube, namespace, ref, keys, () => write(keys, false));
+  return (keys) => saveKeysOrFallBack(kube, namespace, ref, keys, () => write(keys, false), existing);
 }
 
 /**
@@ -259,10 +253,11 @@ async function saveKeysOrFallBack(
   ref: KeySecretRef,
   keys: InitKeys,
   write: () => Promise<unknown>,
+  keySecret: SecretObject | undefined,
 ): Promise<void> {
   if (await writeAndConfirm(write, () => containsKeys(kube, namespace, ref.name, ref, keys))) return;
   const name = `${ref.name}-init-${Date.now().toString(36)}`;
-  const fallback = secret(name, encodeKeys(ref, keys));
+  const fallback = secret(name, encodeKeys(ref, keys), keySecret);
   const create = () => kube.create(secretsPath(namespace), fallback);
   if (!(await writeAndConfirm(create, () => containsKeys(kube, namespace, name, ref, keys)))) {
     throw new SinkTaken(
@@ -334,6 +329,7 @@ async function createIfAbsent(kube: KubeClient, namespace: string, object: Secre
   }
 }
 
-function secret(name: string, data: Record<string, string>): SecretObject {
-  return { apiVersion: "v1", kind: "Secret", metadata: { name, labels: OUR_LABELS }, type: "Opaque", data };
+/** @param original the Secret that the keys come from or belong into. Backups that leave it out also leave out the new one. */
+function secret(name: string, data: Record<string, string>, original: SecretObject = {}): SecretObject {
+  return ownSecret({ name, ...backupExclusionsOf(original) }, data);
 }

@@ -4,6 +4,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { statefulSetsPath, secretsPath } from "../../cluster/paths";
 import type { StepContext } from "../../run/step";
 import type { Release } from "../release";
+import { ownSecret } from "../../cluster/ownSecret";
 
 /**
  * The name of the Secret that records the pause when there is no Flux HelmRelease. It exists from step pause
@@ -49,11 +50,7 @@ export async function writePauseSecret(
   annotations: Readonly<Record<string, string>>,
 ): Promise<void> {
   try {
-    await ctx.kube.create<KubeObject>(secretsPath(ctx.input.namespace), {
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name: PAUSE_SECRET, annotations },
-    });
+    await ctx.kube.create(secretsPath(ctx.input.namespace), ownSecret({ name: PAUSE_SECRET, annotations }));
   } catch (error) {
     if (!(error instanceof KubeError) || error.status !== 409) throw error;
     await ctx.kube.mergePatch(pauseSecretPath(ctx.input.namespace), { metadata: { annotations } });

@@ -1,10 +1,9 @@
 // Decides from the spec of a Velero Backup which objects it includes. The rules are those of Velero 1.18.
 import { at, listAt, textsAt } from "../../../cluster/fields";
 import { selectorMatchesLabels } from "../../../cluster/selector";
+import { EXCLUDE_LABEL } from "../../../cluster/ownSecret";
 
 type Labels = Readonly<Record<string, string>>;
-
-const EXCLUDE_LABEL = "velero.io/exclude-from-backup";
 
 /** The other names by which a filter may call each resource. */
 const ALIASES = {
