@@ -32,7 +32,7 @@ import { askForCheckout } from "./gitCheckout";
 import { assertEnoughShares, inspectKeyFile } from "./keyFileFlag";
 import type { InitTerminal } from "./newPassphrase";
 import { isProject, isUnused, writeProjectFiles, PROJECT_FILES } from "./project";
-import { outputFiles, stackText, chooseUnsealMethod, type Answers } from "./stackText";
+import { stackText, chooseUnsealMethod, type Answers } from "./stackText";
 import { deliveryOf } from "../../release/deliveryOf";
 import { protectProject } from "../protectProject";
 import {
@@ -43,7 +43,6 @@ import {
   resolveTokenFile,
 } from "./accessQuestions";
 import { chooseStackName, unusedStackName, type TakenNames } from "./chooseStack";
-import { addIgnoreRules } from "../../local/gitIgnore";
 import { acceptsOneNode } from "./roomQuestion";
 import { isFromVaultChart } from "../../cluster/serverContainer";
 import { SWITCH_CHART, VAULT_CHART } from "../../gate/checks/cluster/vaultChart";
@@ -275,7 +274,6 @@ async function writeStack(
     // If the stack has another name, this default config would let a mistyped command use another server's stack.
     rmSync(stackFile(folder, "prod"));
   }
-  addIgnoreRules(join(folder, ".gitignore"), [outputFiles(stack).values]);
   try {
     await writeConfig(file);
     // Git must ignore the key file even if the user stops at the next question. The second call adds Pulumi's state.

@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from "node:util";
 import { readTextFile } from "../../local/textFile";
 import { PROJECT_ROOT } from "../../config/projectRoot";
 import { stackFile, stackValues } from "../stackFile";
-import { outputFiles } from "./stackText";
 import { addIgnoreRules } from "../../local/gitIgnore";
 import { REHEARSAL_STACK } from "../../config/configSchema";
 
@@ -47,11 +46,7 @@ export function writeProjectFiles(folder: string): void {
     copyFileSync(join(PROJECT_ROOT, "package/project", file), join(folder, file));
   }
   // The .gitignore is written here, because npm leaves files of that name out of a package.
-  addIgnoreRules(join(folder, ".gitignore"), [
-    "node_modules",
-    outputFiles("prod").values,
-    "openbao-backup.*",
-  ]);
+  addIgnoreRules(join(folder, ".gitignore"), ["node_modules", "openbao-backup.*"]);
 }
 
 /** Returns the absolute form of a path that the user has typed. */

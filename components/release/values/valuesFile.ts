@@ -12,7 +12,12 @@ import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
  * @throws Refused if the file cannot be written (F65)
  */
 export function writeValuesFile(file: string, text: string): string[] {
-  const warnings = fileHasCredential(text) ? ignoreOutput(file) : [];
+  const warnings = fileHasCredential(text)
+    ? [
+        ...ignoreOutput(file),
+        `Git ignores "${file}", because it contains a credential. Keep a copy where you keep other secrets.`,
+      ]
+    : [];
   try {
     replacePrivateFile(resolve(file), `# ${ONLY_FOR_MIGRATED_SERVERS}\n${text}`);
     return warnings;

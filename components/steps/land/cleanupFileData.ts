@@ -3,7 +3,7 @@
 // After: that file storage, those of earlier attempts and their copies are removed from that volume, and the step has
 // named what it leaves. Raft's files are unchanged.
 import { textAt } from "../../cluster/fields";
-import { isEntryOf } from "../../cluster/journal";
+import { isEntryOf, type JournalEntry } from "../../cluster/journal";
 import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { removeOwnJob, runJob } from "../../jobs/nodeJob";
 import { describeLeft, type CopyKind } from "../../run/remainingCopies";
@@ -12,6 +12,7 @@ import { verifiedByAct, type Facts, type Observation, type Step } from "../../ru
 import { findDataClaim } from "../../server/serverPods";
 import { readServerState } from "../../server/serverState";
 import { whyClusterIsDegraded } from "./wholeCluster";
+import { readJournalOf } from "../../run/releaseJournal";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -99,11 +100,22 @@ export const cleanupFileData: Step<"cleanup-file-data", typeof READS, Facts<"cle
     await removeOwnJob(ctx, JOB);
     const facts: Facts<"cleanup-file-data"> = result.facts;
     if (facts.left !== undefined && facts.left.length > 0) ctx.log(describeLeft(facts.left));
+    for (const file of backupFilesIn(await readJournalOf(ctx.kube, ctx.input)))
+      ctx.log(
+        `the backup "${file}" still has the old store, which your unseal key or seal opens. Delete it once you have a Raft snapshot`,
+      );
     return facts;
   },
 
   verify: verifiedByAct,
 };
+
+/** Returns the backups of the old store that any attempt has downloaded. They may be on another machine. */
+function backupFilesIn(history: readonly JournalEntry[]): Set<string> {
+  return new Set(
+    history.filter(isEntryOf("backup-file", "done")).flatMap(({ observed }) => observed.file ?? []),
+  );
+}
 
 function refuse(hazard: string, why: string): Observation<"cleanup-file-data"> {
   return { state: "refuse", hazard, why };

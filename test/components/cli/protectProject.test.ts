@@ -83,6 +83,15 @@ describe("the protection of sensitive files from Git", function () {
     assert.deepEqual(folder.added(), []);
   });
 
+  it("lets Git add the Helm values that the user must keep", () => {
+    const folder = new GitFolder();
+    folder.put("project/.gitignore");
+    run(folder, "init");
+    folder.commit();
+    folder.put("project/openbao-raft-values.yaml", "server: { ha: { enabled: true } }");
+    assert.deepEqual(folder.added(), ["project/openbao-raft-values.yaml"]);
+  });
+
   it("warns if Git already tracks the key file", () => {
     const folder = project();
     folder.put("project/init.txt");

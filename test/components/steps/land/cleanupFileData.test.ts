@@ -72,6 +72,13 @@ describe("the removal of the old file storage (hazard F38)", () => {
     await findsDone(cleanupFileData, fixture);
   });
 
+  it("says that the downloaded backup still has the old store", async () => {
+    const fixture = jobsEnd(await healthy(), 0, { removed: 5 });
+    await fixture.done("backup-file", { file: "openbao-backup.tar.gz" });
+    await fixture.run(cleanupFileData);
+    assert.match(fixture.said.join("\n"), /the backup "openbao-backup.tar.gz" still has the old store/);
+  });
+
   for (const [what, exitCode, facts, removed] of [
     ["is empty", 29, { problem: "no-manifest" }, 0],
     ["is a clone of the old one", 0, { removed: 5 }, 5],
