@@ -211,6 +211,8 @@ export interface Comparison extends NotCompared, Record<Difference | Counted, nu
    * lost.
    */
   deleted: number;
+  /** True if values were not compared, because the run had neither the token nor the unseal key of the inventory. */
+  wasLocked: boolean;
   sameDigest: boolean;
   digestBefore: string;
   digestAfter: string;

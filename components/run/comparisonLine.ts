@@ -13,6 +13,9 @@ export const ON_TRIAL_COPY = "on a trial copy";
 const SAMPLE_REASON =
   ", because a large store is compared by its lists and a sample of each mount. The cutover verifies the bytes of all their storage entries";
 
+const LOCKED_REASON =
+  ", because their earlier digests open only with the token or the stored unseal key of the run that took the inventory";
+
 /** Formats a number of items, such as "1 item" or "1,204 items". */
 export function formatItems(count: number): string {
   return `${count.toLocaleString("en")} ${count === 1 ? "item" : "items"}`;
@@ -78,12 +81,13 @@ export function notComparedSentence(counts: ComparisonCounts): string | undefine
     entriesNotCompared = 0,
     byNameOnly = 0,
   } = counts;
+  const reason = counts.wasLocked === true ? LOCKED_REASON : counts.sampled === true ? SAMPLE_REASON : "";
   const parts = [
     mounts > 0 &&
       `the content of ${mounts} ${mounts === 1 ? "mount or path" : "mounts or paths"} (${clean(typesNotCompared, 300)})`,
     entriesNotCompared > 0 && `${formatItems(entriesNotCompared)} that could not be read`,
     byNameOnly > 0 &&
-      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist${counts.sampled === true ? SAMPLE_REASON : ""}`,
+      `the values of ${formatItems(byNameOnly)} that ${byNameOnly === 1 ? "was" : "were"} only checked to exist${reason}`,
   ].filter(Boolean);
   return parts.length === 0 ? undefined : `Not compared through the API: ${parts.join("; ")}.`;
 }

@@ -3,6 +3,7 @@
 // If a Job has verified every storage entry of the copy while the server was stopped, that is the verdict on loss. The
 // running server is then expected to differ, and only a difference that clients do not explain stops the run. Without such a
 // copy, or with `inventory.strict`, every missing item stops it.
+import { randomBytes } from "node:crypto";
 import { isEntryOf } from "../cluster/journal";
 import { phaseOf } from "../run/phase";
 import type { Facts, NotCompared } from "../cluster/stepFacts";
@@ -20,6 +21,7 @@ import type { Inventory } from "../openbao/inventory/entries";
 import { concludeComparison } from "../run/comparisonLine";
 import { Refused, type StepContext } from "../run/step";
 import { writeNames } from "./namesFile";
+import { Digester } from "../openbao/inventory/digester";
 
 type ComparisonFacts = Facts<"compare-cutover">;
 
@@ -209,9 +211,10 @@ export function mountsNotCompared(mounts: readonly string[]): Partial<NotCompare
   };
 }
 
-/** Returns what the journal records of a comparison: counts and keyed digests. */
+/** Returns what the journal records of a comparison: counts, and digests whose key is discarded, so that they test no guess. */
 export function comparisonFacts(comparison: Comparison): ComparisonFacts {
   const { notCompared, counts } = comparison;
+  const digester = new Digester(randomBytes(32));
   return {
     equal: comparison.equal,
     decrypted: comparison.decrypted,
@@ -224,13 +227,14 @@ export function comparisonFacts(comparison: Comparison): ComparisonFacts {
     excused: comparison.excused.length,
     entriesNotCompared: notCompared.entries.length,
     byNameOnly: comparison.byNameOnly,
+    ...(comparison.wasLocked && { wasLocked: true }),
     ...mountsNotCompared(notCompared.mounts),
     tokensBefore: counts.tokens.before,
     tokensAfter: counts.tokens.after,
     leasesBefore: counts.leases.before,
     leasesAfter: counts.leases.after,
     sameDigest: comparison.sameDigest,
-    digestBefore: comparison.digestBefore,
-    digestAfter: comparison.digestAfter,
+    digestBefore: digester.of("all", comparison.digestBefore),
+    digestAfter: digester.of("all", comparison.digestAfter),
   };
 }

@@ -1,4 +1,5 @@
-// Corrects the Secrets that release 1.5 and earlier have left, which Velero would back up.
+// Corrects the Secrets that release 1.5 and earlier have left, which Velero would back up, and whose inventories
+// let their readers test guesses of the store's values.
 import { OUR_LABELS } from "../cluster/fieldOwners";
 import { nameOf } from "../cluster/fields";
 import { ONE_NODE_END, ROLLBACK_END } from "../cluster/journal";
@@ -9,8 +10,12 @@ import { docsPath } from "../config/commands";
 import { pauseSecretPath } from "../release/pause/pauseSecret";
 import type { StepContext } from "../run/step";
 import { clean } from "../text/text";
+import { lockEarlierInventories } from "../openbao/inventory/inventoryStore";
 
-const NOT_EXCLUDED = [...Object.entries(OUR_LABELS).map((pair) => pair.join("=")), `${EXCLUDE_LABEL}!=true`].join(",");
+const NOT_EXCLUDED = [
+  ...Object.entries(OUR_LABELS).map((pair) => pair.join("=")),
+  `${EXCLUDE_LABEL}!=true`,
+].join(",");
 
 /**
  * Does so after the last step of each stage and of a rollback, which Pulumi repeats after an upgrade of this program. A
@@ -19,15 +24,17 @@ const NOT_EXCLUDED = [...Object.entries(OUR_LABELS).map((pair) => pair.join("=")
 export async function correctEarlierSecrets(ctx: StepContext): Promise<void> {
   const { step } = ctx.input;
   if (!step.startsWith("passed-") && step !== ROLLBACK_END && step !== ONE_NODE_END) return;
-  try {
-    await excludeFromBackups(ctx);
-  } catch (error) {
-    // Only stage cutover needs the permission to list Secrets.
-    const mayLack = ["passed-network", "passed-backup"].includes(step);
-    if (mayLack && error instanceof KubeError && error.status === 403) return;
-    ctx.log(
-      `warning: the Secrets of earlier releases could not be checked or corrected, so backups may contain them: ${clean((error as Error).message, 300)}`,
-    );
+  for (const correct of [lockEarlierInventories, excludeFromBackups]) {
+    try {
+      await correct(ctx);
+    } catch (error) {
+      // Only stage cutover needs the permission to list Secrets.
+      const mayLack = ["passed-network", "passed-backup"].includes(step);
+      if (mayLack && error instanceof KubeError && error.status === 403) continue;
+      ctx.log(
+        `warning: the Secrets of earlier releases could not be checked or corrected, so backups may contain them: ${clean((error as Error).message, 300)}`,
+      );
+    }
   }
 }
 
@@ -39,7 +46,9 @@ async function excludeFromBackups({ kube, input, log }: StepContext): Promise<vo
   ]);
   const isUnlabelled = pause !== undefined && pause.metadata?.labels?.[EXCLUDE_LABEL] === undefined;
   // A key Secret that a reseed has created is the user's by now, and their backups may rely on it.
-  const secrets = [...labelled, ...(isUnlabelled ? [pause] : [])].filter((one) => nameOf(one) !== keySecret.name);
+  const secrets = [...labelled, ...(isUnlabelled ? [pause] : [])].filter(
+    (one) => nameOf(one) !== keySecret.name,
+  );
   if (secrets.length === 0) return;
   const isCopy = (secret: SecretObject): boolean => nameOf(secret).startsWith(`${keySecret.name}-`);
   const inherited = backupExclusionsOf((await kube.find(secretsPath(namespace, keySecret.name))) ?? {});
@@ -51,7 +60,12 @@ async function excludeFromBackups({ kube, input, log }: StepContext): Promise<vo
       annotations: { ...secret.metadata?.annotations, ...annotations },
     };
     // Not every delivery's Role may patch Secrets.
-    await kube.replace(secretsPath(namespace, nameOf(secret)), { ...secret, apiVersion: "v1", kind: "Secret", metadata });
+    await kube.replace(secretsPath(namespace, nameOf(secret)), {
+      ...secret,
+      apiVersion: "v1",
+      kind: "Secret",
+      metadata,
+    });
   }
   const copies = secrets.filter(isCopy).map(nameOf);
   if (copies.length > 0)

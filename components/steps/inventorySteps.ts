@@ -82,12 +82,10 @@ export function inventoryStep(
     async act(ctx) {
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
-      const { method, namespace, release } = ctx.input;
+      const { method, release } = ctx.input;
       const namesOnly = method.fromFileStorage && of === "source";
       const earlier =
-        method.fromFileStorage && label === "cutover"
-          ? await loadInventory(ctx.kube, namespace, "backup")
-          : undefined;
+        method.fromFileStorage && label === "cutover" ? await loadInventory(ctx, "backup") : undefined;
       const take = () =>
         takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
@@ -96,14 +94,14 @@ export function inventoryStep(
       const record = label === method.comparedWith && {
         mountsNotWorking: mountsNotWorking(await askMounts(ctx, `${release}-0`)),
       };
-      await saveInventory(ctx.kube, namespace, label, {
+      await saveInventory(ctx, label, {
         ...withUnlistedNames(inventory, earlier),
         ...record,
       });
     },
 
     async verify(ctx): Promise<Facts<InventoryStep>> {
-      const stored = await loadInventory(ctx.kube, ctx.input.namespace, label);
+      const stored = await loadInventory(ctx, label);
       if (stored === undefined) throw new Error(`the inventory "${label}" was not found after it was stored`);
       const pod = `${ctx.input.release}-0`;
       const { clusterId, version } = await waitForSealStatus(ctx, pod);
@@ -149,7 +147,7 @@ export function compareStep(
 
     async act(ctx): Promise<Facts<CompareStep>> {
       const label = later?.label ?? ctx.input.method.comparedWith;
-      const before = await loadInventory(ctx.kube, ctx.input.namespace, label);
+      const before = await loadInventory(ctx, label);
       if (before === undefined) {
         throw new Refused(
           `no inventory "${label}" is stored in namespace "${ctx.input.namespace}", so there is nothing to compare the content with`,
@@ -241,8 +239,7 @@ export async function takeInventoryFromPod(
     samplesLargeStore: ctx.input.strict !== true,
     // An estimate is no reason to fail, so an inventory that cannot be loaded counts as absent.
     loadEarlier: async () => {
-      const load = (label: string) =>
-        loadInventory(ctx.kube, ctx.input.namespace, label).catch(() => undefined);
+      const load = (label: string) => loadInventory(ctx, label).catch(() => undefined);
       return (await load(ctx.input.method.comparedWith)) ?? load("backup");
     },
     log: (message, isProgress) => (isProgress ? logProgress(ctx, message) : ctx.log(message)),

@@ -59,7 +59,7 @@ export async function judgeMounts(
   if (failing.length === 0) return { broken: [], warnings: [] };
   const { kube, input } = ctx;
   const [inventory, key, entries] = await Promise.all([
-    loadInventory(kube, input.namespace, input.method.comparedWith),
+    loadInventory(ctx, input.method.comparedWith),
     inventoryKey(kube, input.namespace),
     ctx.journal.entries(),
   ]);

@@ -24,6 +24,7 @@ const COMPARISON_LABELS: Readonly<Record<keyof Comparison, string>> = {
   tokensAfter: "Tokens after",
   leasesBefore: "Leases before",
   leasesAfter: "Leases after",
+  wasLocked: "Earlier digests could not be opened",
   digestBefore: "Digest before",
   digestAfter: "Digest after",
   sameDigest: "The digests are equal",

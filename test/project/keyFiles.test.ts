@@ -31,6 +31,8 @@ const RETURN_NO_KEY = [
   "initOutputIn",
   "storeDigest",
   "keyFingerprint",
+  "lockData",
+  "unlockData",
   "parseSecret",
   "problemsOfEncrypted",
   "recipientsOf",

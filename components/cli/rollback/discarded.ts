@@ -14,7 +14,7 @@ import { saveSnapshot } from "../../openbao/snapshot/snapshotTransfer";
 import { computeLoss, describeLoss, type Loss } from "./loss";
 import { print } from "../terminal";
 import { readStatus } from "../statusCommand";
-import { readToken } from "../../openbao/keys/keySource";
+import { readKeys, readToken } from "../../openbao/keys/keySource";
 import type { Credential } from "../../openbao/keys/concealed";
 import { createIgnoredFolder } from "../../local/gitIgnore";
 import { windowFor } from "../../openbao/inventory/readWindow";
@@ -126,10 +126,12 @@ function withLeader<T>(
 }
 
 async function readLoss(
-  { namespace }: MigrationConfig,
+  config: MigrationConfig,
   { kube, bao, token }: Leader,
 ): Promise<{ loss: Loss; rows: string[] }> {
-  const before = await loadInventory(kube, namespace, "cutover");
+  const { namespace } = config;
+  const credentials = { token: () => Promise.resolve(token), keys: () => readKeys(kube, config) };
+  const before = await loadInventory({ kube, input: config, ...credentials }, "cutover");
   if (before === undefined) throw new Error("no inventory of the old file storage is stored");
   const hmacKey = await storedInventoryKey(kube, namespace);
   const onRaft = await takeInventory(bao, token, {

@@ -71,6 +71,8 @@ function areTokensLost(tokens: BeforeAfter, { volatile, inUse }: CompareOptions)
 }
 
 export interface Comparison {
+  /** True if the earlier inventory lacks digests that could not be decrypted. */
+  readonly wasLocked?: true;
   /**
    * The overall result. "failed" means that an entry was lost or regressed, or that the tokens were lost.
    * "warn" means that an entry changed without a new version to explain it, that an entry could not be
@@ -161,6 +163,7 @@ export function compareInventory(before: Inventory, after: Inventory, requested:
     verdict: failed ? "failed" : warn ? "warn" : "equal",
     equal: findings.filter((f) => f.outcome === "equal").length,
     byNameOnly: findings.filter((f) => f.outcome === "equal" && f.entry.digests.length === 0).length,
+    ...(before.isLocked && { wasLocked: true }),
     decrypted: after.entries.filter(({ id, probe }) => probe && probe.digest === known.get(id)?.digest)
       .length,
     ...groups,

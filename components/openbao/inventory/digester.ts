@@ -4,8 +4,8 @@ import type { InventoryEntry } from "./entries";
 const DIGEST_BYTES = 16;
 
 /**
- * Computes HMAC digests of secret values. A plain hash would let an attacker guess a short secret, but an
- * HMAC with a random key does not.
+ * Computes HMAC digests of names and secret values. Whoever has the key can test a guess against a digest, so those of
+ * values are only stored encrypted (lockedDigests.ts).
  */
 export class Digester {
   /** @throws Error for a key under 32 bytes. */

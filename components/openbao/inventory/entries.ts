@@ -27,6 +27,8 @@ export interface Inventory {
    * also covers when and how often the policy was written.
    */
   readonly format?: 2;
+  /** True if digests are missing, because they were stored with a token and an unseal key that a later run did not have. */
+  readonly isLocked?: true;
   readonly takenAt: string;
   /**
    * Identifies the HMAC key of the digests. Only inventories that were taken with the same key can be

@@ -1,9 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { KubeError, type KubeClient, removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { Inventory } from "./entries";
-import { packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
+import { CHUNK_BYTES, packInventory, unpackInventory, type InventoryHeader } from "./inventoryChunks";
 import { secretsPath } from "../../cluster/paths";
 import { ownSecret, type SecretObject } from "../../cluster/ownSecret";
+import type { Journal } from "../../cluster/journal";
+import type { Lock } from "../keys/lockedData";
+import { lockDigests, unlockDigests, type Credentials } from "./lockedDigests";
 
 const PREFIX = "openbao-raft-migration-inventory";
 const KEY_NAME = `${PREFIX}-key`;
@@ -26,7 +29,22 @@ const LABEL = "openbao-raft-migration/inventory";
 
 interface Index {
   readonly generation: string;
+  /** It is absent in format 1, up to release 1.5, whose entries have their digests in plain text. */
+  readonly format?: 2;
   readonly header: InventoryHeader;
+  /** In format 2, the encrypted digests are in further chunks, after those of the entries. */
+  readonly locked?: { readonly lock: Lock; readonly chunks: number };
+}
+
+/** The part of a step's context that loads an inventory. */
+export interface InventoryReadAccess extends Credentials {
+  readonly kube: KubeReader;
+  readonly input: { readonly namespace: string };
+}
+
+export interface InventoryAccess extends InventoryReadAccess {
+  readonly kube: KubeClient;
+  readonly journal: Pick<Journal, "entries">;
 }
 
 /**
@@ -68,50 +86,71 @@ function keyIn(secret: SecretObject, namespace: string): Buffer {
  * @param label one of INVENTORIES
  */
 export async function saveInventory(
-  kube: KubeClient,
-  namespace: string,
+  ctx: InventoryAccess,
   label: string,
   inventory: Inventory,
 ): Promise<void> {
+  const [kube, namespace] = [ctx.kube, ctx.input.namespace];
+  const { listing, lock, digests } = await lockDigests(inventory, ctx, await ctx.journal.entries());
   const index = await findIndex(kube, namespace, label);
   const [used, generation] = index?.generation === "a" ? GENERATIONS : [...GENERATIONS].reverse();
   await removeChunks(kube, namespace, label, generation);
-  const { header, chunks } = packInventory(inventory);
-  for (const [n, chunk] of chunks.entries()) {
+  const { header, chunks } = packInventory(listing);
+  const locked = Array.from({ length: Math.ceil(digests.length / CHUNK_BYTES) }, (_, n) =>
+    digests.subarray(n * CHUNK_BYTES, (n + 1) * CHUNK_BYTES),
+  );
+  for (const [n, chunk] of [...chunks, ...locked].entries()) {
     const data = { entries: chunk.toString("base64") };
     const secret = buildSecret(namespace, chunkName(label, generation, n), label, data, true);
     await kube.create(secretsPath(namespace), secret);
   }
-  const data = { index: Buffer.from(JSON.stringify({ generation, header })).toString("base64") };
+  const saved: Index = { generation, format: 2, header, locked: { lock, chunks: locked.length } };
+  const data = { index: Buffer.from(JSON.stringify(saved)).toString("base64") };
   await putIndex(kube, buildSecret(namespace, indexName(label), label, data, false));
   await removeChunks(kube, namespace, label, used);
 }
 
 /**
- * Loads the content inventory that was saved under `label`. Returns undefined if none was saved.
+ * Loads the content inventory that was saved under `label`. Returns undefined if none was saved. Without a
+ * credential that opens its digests, the result has only the names, and says so in `isLocked`.
  * @throws Error if the saved inventory is incomplete or damaged
  */
-export async function loadInventory(
-  kube: KubeReader,
-  namespace: string,
-  label: string,
-): Promise<Inventory | undefined> {
+export async function loadInventory(ctx: InventoryReadAccess, label: string): Promise<Inventory | undefined> {
+  const [kube, namespace] = [ctx.kube, ctx.input.namespace];
   for (let attempt = 1; ; attempt++) {
     const index = await findIndex(kube, namespace, label);
     if (index === undefined) return undefined;
     try {
+      const { header, locked } = index;
       const chunks: Buffer[] = [];
-      for (const n of index.header.chunks.keys()) {
+      for (let n = 0; n < header.chunks.length + (locked?.chunks ?? 0); n++) {
         const path = secretsPath(namespace, chunkName(label, index.generation, n));
         chunks.push(decodeField(await kube.get<SecretObject>(path), "entries"));
       }
-      return unpackInventory({ header: index.header, chunks });
+      const digests = Buffer.concat(chunks.splice(header.chunks.length));
+      const listing = unpackInventory({ header, chunks });
+      return locked === undefined
+        ? listing
+        : await unlockDigests({ listing, lock: locked.lock, digests }, ctx);
     } catch (error) {
       // A missing chunk can mean that the content inventory was replaced after its index was read. Retry with
       // the new index.
       const replaced = error instanceof KubeError && error.status === 404 && attempt < 3;
       if (!replaced) throw error;
     }
+  }
+}
+
+/** Saves each inventory of format 1 again, and removes what an interrupted conversion has left of it. */
+export async function lockEarlierInventories(ctx: InventoryAccess): Promise<void> {
+  const [kube, namespace] = [ctx.kube, ctx.input.namespace];
+  const indexes = await Promise.all(INVENTORIES.map((label) => findIndex(kube, namespace, label)));
+  for (const [n, label] of INVENTORIES.entries()) {
+    const index = indexes[n];
+    if (index === undefined) continue;
+    const earlier = index.format === undefined ? await loadInventory(ctx, label) : undefined;
+    if (earlier !== undefined) await saveInventory(ctx, label, earlier);
+    else await removeChunks(kube, namespace, label, index.generation === "a" ? "b" : "a");
   }
 }
 
@@ -162,7 +201,10 @@ function buildSecret(
   data: Record<string, string>,
   immutable: boolean,
 ): SecretObject {
-  return { ...ownSecret({ name, namespace, labels: { [LABEL]: label } }, data), ...(immutable && { immutable }) };
+  return {
+    ...ownSecret({ name, namespace, labels: { [LABEL]: label } }, data),
+    ...(immutable && { immutable }),
+  };
 }
 
 function decodeField(secret: SecretObject, field: string): Buffer {

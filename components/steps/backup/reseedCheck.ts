@@ -39,7 +39,7 @@ export const reseedCheck: Step<"reseed-check", typeof READS, Facts<"reseed-check
   async act(ctx): Promise<Facts<"reseed-check">> {
     await keepTemplates(ctx);
     const label = ctx.input.step === "reseed-check-backup" ? "backup" : "cutover";
-    const inventory = await loadInventory(ctx.kube, ctx.input.namespace, label);
+    const inventory = await loadInventory(ctx, label);
     if (inventory === undefined) throw new Refused(`no inventory "${label}" is stored`, "F74");
     const { jobs = [], discard = [] } = ctx.input.reseed ?? {};
     const covered = coverage(

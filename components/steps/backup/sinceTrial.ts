@@ -40,13 +40,13 @@ async function examineLiveServer(
     await takeInventoryFromPod(ctx, `${ctx.input.release}-0`, { before, sample }),
   );
   if (countUnreadable(read) > (trial.unreadable ?? 0)) return undefined;
-  await saveInventory(ctx.kube, ctx.input.namespace, label, read);
+  await saveInventory(ctx, label, read);
   return { sampled: sample !== undefined };
 }
 
 /** Returns the secrets whose names may not open, and which the trial has not seen. KV v2 has no such names. */
-async function newKv1Secrets({ kube, input }: StepContext, { entries }: Inventory): Promise<string[]> {
-  const tried = new Set((await loadInventory(kube, input.namespace, "backup"))?.entries.map(({ id }) => id));
+async function newKv1Secrets(ctx: StepContext, { entries }: Inventory): Promise<string[]> {
+  const tried = new Set((await loadInventory(ctx, "backup"))?.entries.map(({ id }) => id));
   return entries.filter(({ kind, id }) => kind === "kv1" && !tried.has(id)).map(({ name }) => name);
 }
 
@@ -54,12 +54,11 @@ async function newKv1Secrets({ kube, input }: StepContext, { entries }: Inventor
 async function examineControl(
   ctx: StepContext<ComparisonFields | "trial">,
 ): Promise<Facts<"trial"> | undefined> {
-  const { kube, input } = ctx;
   const { before, label } = await loadLiveInventory(ctx);
   const { options, prover, sampled, allowed } = await planReading(
     ctx,
     before,
-    await loadInventory(kube, input.namespace, "backup"),
+    await loadInventory(ctx, "backup"),
   );
   // The server that opens the entries of these mounts needs the mount tables of a migrated copy.
   if (options.unloaded?.length) return undefined;
@@ -67,6 +66,6 @@ async function examineControl(
   const proof = await prover.conclude(NOTE);
   const changedByRestart = await warnOfRestart(ctx, before, found, allowed);
   const values = withoutRecentCreationTimes(found, facts.frozenAt ?? 0);
-  await saveInventory(kube, input.namespace, label, withValues(before, values));
+  await saveInventory(ctx, label, withValues(before, values));
   return { ...proof, sampled, changedByRestart };
 }

@@ -159,13 +159,12 @@ async function nameRecordedChanges(
   { changedByRestart }: Facts<"trial">,
 ): Promise<void> {
   if (changedByRestart === undefined || ctx.input.namesFile === undefined) return;
-  const listing = await loadInventory(ctx.kube, ctx.input.namespace, inventoryLabel(ctx.input.step));
+  const listing = await loadInventory(ctx, inventoryLabel(ctx.input.step));
   if (listing !== undefined) writeRestartNames(ctx, listing, changedByRestart);
 }
 
 /** Runs the trial migration while the live server is running, and judges the migrated copy. */
 async function tryWhileRunning(ctx: Context, server: ServerNeeds): Promise<Facts<"trial">> {
-  const { kube, input } = ctx;
   const lead = new LeadProver(ctx, server);
   const { before, label } = await loadLiveInventory(ctx);
   const [{ options, prover, sampled, allowed, omitted }, raftConfig] = await Promise.all([
@@ -200,7 +199,7 @@ async function tryWhileRunning(ctx: Context, server: ServerNeeds): Promise<Facts
   const changedByRestart = control && (await warnOfRestart(ctx, before, control, allowed));
   const values = withoutRecentCreationTimes(migrated, facts.frozenAt ?? 0);
   const baseline = withValues(before, values);
-  await saveInventory(kube, input.namespace, label, baseline);
+  await saveInventory(ctx, label, baseline);
   return {
     ...facts,
     ...counts,

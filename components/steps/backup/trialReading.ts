@@ -79,12 +79,10 @@ export function inventoryLabel(step: string): string {
  * Loads the content inventory that the preceding inventory step took of the live server.
  * @throws Refused if the inventory no longer exists
  */
-export async function loadLiveInventory({
-  kube,
-  input,
-}: StepContext): Promise<{ before: Inventory; label: string }> {
+export async function loadLiveInventory(ctx: StepContext): Promise<{ before: Inventory; label: string }> {
+  const { input } = ctx;
   const label = inventoryLabel(input.step);
-  const before = await loadInventory(kube, input.namespace, label);
+  const before = await loadInventory(ctx, label);
   if (before !== undefined) return { before, label };
   throw new Refused(
     `the inventory of the server's content ("${label}") is gone from namespace "${input.namespace}"`,

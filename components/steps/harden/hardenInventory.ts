@@ -36,11 +36,11 @@ export const hardenInventory: Step<"inventory-harden", typeof READS> = {
   async act(ctx) {
     const { statefulSet } = await readServerState(ctx);
     const inventory = await takeInventoryFromLeader(ctx, podNames(statefulSet));
-    await saveInventory(ctx.kube, ctx.input.namespace, HARDEN, inventory);
+    await saveInventory(ctx, HARDEN, inventory);
   },
 
   async verify(ctx): Promise<Facts<"inventory-harden">> {
-    const stored = await loadInventory(ctx.kube, ctx.input.namespace, HARDEN);
+    const stored = await loadInventory(ctx, HARDEN);
     if (stored === undefined) throw new Error(`the inventory "${HARDEN}" was not found after it was stored`);
     return { entries: stored.entries.length };
   },

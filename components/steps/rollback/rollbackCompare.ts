@@ -164,9 +164,9 @@ function notCompared(ctx: StepContext, why: string): Facts<"rollback-compare"> {
  * Loads a stored content inventory. Returns undefined if it is missing, or if somebody has deleted a part of
  * it from the namespace.
  */
-async function loadIfComplete({ kube, input }: StepContext, label: string): Promise<Inventory | undefined> {
+async function loadIfComplete(ctx: StepContext, label: string): Promise<Inventory | undefined> {
   try {
-    return await loadInventory(kube, input.namespace, label);
+    return await loadInventory(ctx, label);
   } catch (error) {
     if (error instanceof KubeError && error.status === 404) return undefined;
     throw error;

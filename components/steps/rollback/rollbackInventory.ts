@@ -45,9 +45,9 @@ export const rollbackInventory: Step<"rollback-inventory", typeof READS, Facts<"
       const leader = await leaderAfterElection(ctx, podNames(statefulSet));
       if (leader === undefined) throw new Error("no active node answers");
       // The inventory must have the same format as those that it is compared with.
-      const before = await loadInventory(ctx.kube, ctx.input.namespace, "cutover");
+      const before = await loadInventory(ctx, "cutover");
       const inventory = await takeInventoryFromPod(ctx, leader, { before, seconds: COUNT_SECONDS });
-      await saveInventory(ctx.kube, ctx.input.namespace, "rollback", inventory);
+      await saveInventory(ctx, "rollback", inventory);
       return { entries: inventory.entries.length };
     } catch (error) {
       await ctx.lease.assertHeld();

@@ -62,8 +62,8 @@ export const rollbackResume: Step<"rollback-resume", typeof READS, Facts<"rollba
 
   async verify(ctx, facts): Promise<Facts<"rollback-resume">> {
     const suspended = await refuseRaft(ctx);
-    // Remove the content inventories, because they list the name of every secret and are stored next to the
-    // HMAC key of their digests. A later migration takes new ones.
+    // Remove the content inventories, because they list the name of every secret.
+    // A later migration takes new ones.
     await removeInventories(ctx.kube, ctx.input.namespace);
     return { ...facts, suspended };
   },

@@ -153,6 +153,6 @@ async function tryAndCompare(
       "F23",
     );
   }
-  await saveInventory(ctx.kube, ctx.input.namespace, "rollback", withoutRotatingKeys(onRaft));
+  await saveInventory(ctx, "rollback", withoutRotatingKeys(onRaft));
   return { ...facts, equal: comparison.equal };
 }

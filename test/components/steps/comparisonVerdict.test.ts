@@ -14,6 +14,7 @@ import { ModelOpenBao, modelContent, type ModelContent } from "../../support/fak
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { printed } from "../../support/printed";
 import { refuses } from "../../support/refuses";
+import { storeOf } from "../../support/fixtures/inventoryAccess";
 
 const secrets = (count: number, prefix = "s") =>
   Object.fromEntries(Array.from({ length: count }, (_, n) => [`${prefix}${n}`, { n }]));
@@ -35,7 +36,7 @@ async function migrated(count = 40) {
   const model = new ModelOpenBao(content);
   const hmacKey = await inventoryKey(fixture.kube, "openbao");
   const before = await takeInventory(model, "token", { hmacKey });
-  for (const label of ["backup", "cutover"]) await saveInventory(fixture.kube, "openbao", label, before);
+  for (const label of ["backup", "cutover"]) await saveInventory(storeOf(fixture.kube), label, before);
   const context = (input: Partial<AnyContext["input"]> = {}) => ({
     ...fixture.with(input),
     bao: served(fixture.context, model),
@@ -188,8 +189,8 @@ describe("a strict comparison (F23)", () => {
   it("finds no difference against an inventory that was saved in the older format 1", async () => {
     const { fixture, model, before, hmacKey, compare } = await migrated();
     const old = await takeInventory(model, "token", { hmacKey, before: { ...before, format: undefined } });
-    await saveInventory(fixture.kube, "openbao", "cutover", old);
-    assert.ok(!("format" in (await loadInventory(fixture.kube, "openbao", "cutover"))!));
+    await saveInventory(storeOf(fixture.kube), "cutover", old);
+    assert.ok(!("format" in (await loadInventory(storeOf(fixture.kube), "cutover"))!));
     assert.notEqual(old.digest, before.digest);
     assert.equal((await compare({ strict: true })).sameDigest, true);
   });

@@ -13,6 +13,7 @@ import { OPENBAO_2_7 } from "../../support/fixtures/openBao27";
 import { auditFailure, MISSING_PLUGIN } from "../../support/fixtures/setupLogs";
 import { StepFixture } from "../../support/fixtures/stepContext";
 import { simulateTime } from "../../support/simulatedTime";
+import { storeOf } from "../../support/fixtures/inventoryAccess";
 
 const PODS = ["openbao-0", "openbao-1", "openbao-2"];
 const FOLLOWERS = PODS.slice(1);
@@ -70,13 +71,9 @@ class Cluster {
   /** @param hasRecord false for the inventory of an earlier release */
   async inventoried(hasRecord = true): Promise<this> {
     await cutoverInventory.act(this.context);
-    const { mountsNotWorking, ...inventory } = (await loadInventory(
-      this.fixture.kube,
-      "openbao",
-      "cutover",
-    ))!;
+    const { mountsNotWorking, ...inventory } = (await loadInventory(storeOf(this.fixture.kube), "cutover"))!;
     assert.ok(mountsNotWorking);
-    if (!hasRecord) await saveInventory(this.fixture.kube, "openbao", "cutover", inventory);
+    if (!hasRecord) await saveInventory(storeOf(this.fixture.kube), "cutover", inventory);
     return this;
   }
 

@@ -5,6 +5,7 @@ import type { AnyContext } from "../../../components/run/step";
 import { ModelOpenBao, modelContent, type ModelContent } from "./modelOpenBao";
 import { StepFixture } from "../fixtures/stepContext";
 import { intercepted } from "./fakeOpenBao";
+import { storeOf } from "../fixtures/inventoryAccess";
 
 /**
  * Returns the context for step compare-verify: a migrated store with a stored inventory. The servers answer
@@ -19,7 +20,7 @@ export async function comparing(
   const model = new ModelOpenBao(content);
   const bao = served(context, model);
   const hmacKey = await inventoryKey(kube, "openbao");
-  await saveInventory(kube, "openbao", "cutover", await takeInventory(model, "token", { hmacKey }));
+  await saveInventory(storeOf(kube), "cutover", await takeInventory(model, "token", { hmacKey }));
   change(content);
   return { context: { ...context, bao }, said };
 }

@@ -11,6 +11,7 @@ import {
   saveInventory,
 } from "../../../../components/openbao/inventory/inventoryStore";
 import { FakeKube } from "../../../support/fakes/fakeKube";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 const SECRETS = "/api/v1/namespaces/openbao/secrets";
 
@@ -45,8 +46,8 @@ describe("the storage of inventories in Kubernetes Secrets", () => {
   it("returns a large inventory as it was saved, split into chunks that each fit into a Secret", async () => {
     const kube = new FakeKube();
     const inventory = inventoryOf(30_000);
-    await saveInventory(kube, "openbao", "backup", inventory);
-    assert.deepEqual(await loadInventory(kube, "openbao", "backup"), inventory);
+    await saveInventory(storeOf(kube), "backup", inventory);
+    assert.deepEqual(await loadInventory(storeOf(kube), "backup"), inventory);
     const { chunks } = packInventory(inventory);
     assert.equal(chunks.length > 1, true);
     assert.equal(
@@ -60,39 +61,39 @@ describe("the storage of inventories in Kubernetes Secrets", () => {
     const { entries, ...rest } = inventoryOf(5000);
     const probe = () => ({ ciphertext: `vault:v1:${randomBytes(512).toString("base64")}`, digest: "d" });
     const inventory = { ...rest, entries: entries.map((entry) => ({ ...entry, probe: probe() })) };
-    await saveInventory(kube, "openbao", "backup", inventory);
-    assert.deepEqual(await loadInventory(kube, "openbao", "backup"), inventory);
+    await saveInventory(storeOf(kube), "backup", inventory);
+    assert.deepEqual(await loadInventory(storeOf(kube), "backup"), inventory);
     assert.ok(packInventory(inventory).chunks.every((chunk) => chunk.length <= CHUNK_BYTES));
   });
 
   it("replaces an inventory and leaves no chunk of the old one", async () => {
     const kube = new FakeKube();
-    await saveInventory(kube, "openbao", "backup", inventoryOf(3));
+    await saveInventory(storeOf(kube), "backup", inventoryOf(3));
     const second = inventoryOf(4);
-    await saveInventory(kube, "openbao", "backup", second);
-    assert.deepEqual(await loadInventory(kube, "openbao", "backup"), second);
-    assert.equal((await names(kube)).length, 2);
+    await saveInventory(storeOf(kube), "backup", second);
+    assert.deepEqual(await loadInventory(storeOf(kube), "backup"), second);
+    assert.equal((await names(kube)).length, 3);
   });
 
   it("still returns the old inventory if saving a new one failed halfway", async () => {
     const kube = new FakeKube();
     const first = inventoryOf(3);
-    await saveInventory(kube, "openbao", "backup", first);
+    await saveInventory(storeOf(kube), "backup", first);
     kube.fail("replace", `${SECRETS}/openbao-raft-migration-inventory-backup`, 0);
-    await assert.rejects(saveInventory(kube, "openbao", "backup", inventoryOf(4)));
-    assert.deepEqual(await loadInventory(kube, "openbao", "backup"), first);
+    await assert.rejects(saveInventory(storeOf(kube), "backup", inventoryOf(4)));
+    assert.deepEqual(await loadInventory(storeOf(kube), "backup"), first);
   });
 
   it("refuses to load an inventory if one of its chunks was altered", async () => {
     const kube = new FakeKube();
-    await saveInventory(kube, "openbao", "backup", inventoryOf(3));
+    await saveInventory(storeOf(kube), "backup", inventoryOf(3));
     const chunk = (await names(kube)).find((name) => name.endsWith("-0"))!;
     kube.put(`${SECRETS}/${chunk}`, { metadata: { name: chunk }, data: { entries: "AAAA" } });
-    await assert.rejects(loadInventory(kube, "openbao", "backup"), /chunk 0 is missing or differs/);
+    await assert.rejects(loadInventory(storeOf(kube), "backup"), /chunk 0 is missing or differs/);
   });
 
   it("returns nothing if no inventory has been saved", async () => {
-    assert.equal(await loadInventory(new FakeKube(), "openbao", "backup"), undefined);
+    assert.equal(await loadInventory(storeOf(new FakeKube()), "backup"), undefined);
   });
 
   it("creates the HMAC key once, and returns the same key afterwards", async () => {
@@ -115,9 +116,9 @@ describe("the storage of inventories in Kubernetes Secrets", () => {
     const chunks = (generation: string) =>
       [0, 1, 2].map((n) => `${SECRETS}/openbao-raft-migration-inventory-backup-${generation}-${n}`);
     for (const path of [...chunks("a"), ...chunks("b")]) kube.put(path, {});
-    await saveInventory(kube, "openbao", "backup", inventoryOf(3));
+    await saveInventory(storeOf(kube), "backup", inventoryOf(3));
     const left = () => [...chunks("a"), ...chunks("b")].filter((path) => kube.peek(path) !== undefined);
-    assert.equal(left().length, 1);
+    assert.equal(left().length, 2);
     for (const path of chunks("b")) kube.put(path, {});
     let removals = 0;
     kube.answer("remove", /-b-/, () => {
@@ -131,7 +132,7 @@ describe("the storage of inventories in Kubernetes Secrets", () => {
   it("removes the inventories and their HMAC key, and no other Secret", async () => {
     const kube = new FakeKube().put(`${SECRETS}/openbao-unseal`, { metadata: { name: "openbao-unseal" } });
     await inventoryKey(kube, "openbao");
-    await saveInventory(kube, "openbao", "backup", inventoryOf(3));
+    await saveInventory(storeOf(kube), "backup", inventoryOf(3));
     await removeInventories(kube, "openbao");
     assert.deepEqual(await names(kube), ["openbao-unseal"]);
   });

@@ -23,6 +23,7 @@ import { keyShares, SharedServer } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY, StepFixture, POD } from "../../../support/fixtures/stepContext";
 import { logTo, printed, prints } from "../../../support/printed";
 import { simulateTime } from "../../../support/simulatedTime";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 const SECRET = "/api/v1/namespaces/openbao/secrets/openbao-unseal";
 const NAMES = ["a", "b", "c"];
@@ -212,7 +213,7 @@ describe("key shares that people hold", () => {
     const model = new ModelOpenBao(modelContent());
     const hmacKey = await inventoryKey(fixture.kube, "openbao");
     const names = await takeInventory(model, "token", { hmacKey, namesOnly: true });
-    await saveInventory(fixture.kube, "openbao", "cutover", names);
+    await saveInventory(storeOf(fixture.kube), "cutover", names);
     const same = { opener: "people", store: "s", mounts: "m", version: "2.5.5" };
     await fixture.done("trial", { ...same, repaired: 2, opened: 9 });
     await fixture.done("key-proof-cutover", same);
@@ -221,7 +222,7 @@ describe("key shares that people hold", () => {
     const { result, observed } = await runPhases(trial, context);
     assert.deepEqual([result, observed["repaired"]], ["done", 2]);
     const whole = await takeInventory(model, "token", { hmacKey });
-    const saved = await loadInventory(fixture.kube, "openbao", "cutover");
+    const saved = await loadInventory(storeOf(fixture.kube), "cutover");
     assert.notEqual(names.digest, whole.digest);
     assert.equal(saved?.digest, whole.digest);
   });

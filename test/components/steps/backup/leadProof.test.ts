@@ -17,6 +17,7 @@ import { OPENBAO_2_7 } from "../../../support/fixtures/openBao27";
 import { PODS, STATEFUL_SET, StepFixture } from "../../../support/fixtures/stepContext";
 import { printed } from "../../../support/printed";
 import { refuses } from "../../../support/refuses";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 const SUM = "ab".repeat(32);
 const DATA = { name: "data", mountPath: "/openbao/data" };
@@ -77,7 +78,7 @@ async function installed({
   const content: ModelContent = { ...modelContent(), more: { ...api } };
   const hmacKey = await inventoryKey(kube, "openbao");
   const before = await takeInventory(new ModelOpenBao(content), "token", { hmacKey, namesOnly: true });
-  for (const label of ["backup", "cutover"]) await saveInventory(kube, "openbao", label, before);
+  for (const label of ["backup", "cutover"]) await saveInventory(storeOf(kube), label, before);
   const { jobs, ends, copy } = trialJobs(fixture, () => content);
   const whole = ends.log;
   ends.log = (job) =>

@@ -6,13 +6,14 @@ import { reseedCheck } from "../../../../components/steps/backup/reseedCheck";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { refuses } from "../../../support/refuses";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 describe("step reseed-check (I48)", () => {
   async function inventoried(): Promise<StepFixture> {
     const one = new StepFixture("reseed-check");
     const hmacKey = Buffer.alloc(32);
     const inventory = await takeInventory(new ModelOpenBao(modelContent()), "t", { hmacKey });
-    await saveInventory(one.kube, "openbao", "cutover", inventory);
+    await saveInventory(storeOf(one.kube), "cutover", inventory);
     one.kube.writes.length = 0;
     return one;
   }

@@ -25,6 +25,7 @@ import { trialJobs } from "../../../support/fakes/trialJobs";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
 import { commandsOf, remedyOf } from "../../../../components/config/remedy";
 import { refuses } from "../../../support/refuses";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 const NS = "/api/v1/namespaces/openbao";
 
@@ -47,7 +48,7 @@ async function listed({ hasPlugin = true, more = {} } = {}) {
   const plugins: ModelContent = { ...content(), raw: {} };
   const hmacKey = await inventoryKey(kube, "openbao");
   const before = await takeInventory(new ModelOpenBao(live), "token", { hmacKey, namesOnly: true });
-  await saveInventory(kube, "openbao", "backup", before);
+  await saveInventory(storeOf(kube), "backup", before);
   const { jobs, ends, copy } = trialJobs(fixture, (_job, start) =>
     start === 4 ? plugins : start === 3 ? file : raft,
   );
@@ -85,7 +86,7 @@ describe("the comparison in the trial migration (F23)", () => {
     for (const copy of [raft, file]) copy.policies["default"] = "as a server that is shut in shows it";
     assert.equal((await run()).lost, 0);
     const policies = ({ entries }: typeof before) => entries.filter(({ kind }) => kind === "policy");
-    assert.deepEqual(policies((await loadInventory(kube, "openbao", "backup"))!), policies(before));
+    assert.deepEqual(policies((await loadInventory(storeOf(kube), "backup"))!), policies(before));
   });
 
   it("warns about an item that any restart would change, and later writes its name to namesFile without another trial", async () => {
@@ -138,7 +139,7 @@ describe("the comparison in the trial migration (F23)", () => {
     const whole = ends.log;
     ends.log = (job) => whole(job).replaceAll("{}", `{"frozenAt":${Date.parse("2021-01-01") / 1000}}`);
     await run();
-    const { entries } = (await loadInventory(kube, "openbao", "backup"))!;
+    const { entries } = (await loadInventory(storeOf(kube), "backup"))!;
     assert.deepEqual(
       entries.filter(({ created }) => created).map(({ name }) => name),
       ["secret/app/db"],
@@ -229,7 +230,7 @@ describe("the trial of stage cutover", () => {
     const proof = { ...(await fixture.context.journal.done("key-proof"))?.observed, version: "2.4.0" };
     await fixture.done("key-proof", proof);
     await fixture.done("trial", { ...(await run(input)), mounts: "m", ...changed });
-    await saveInventory(kube, "openbao", "cutover", before);
+    await saveInventory(storeOf(kube), "cutover", before);
     await fixture.done("key-proof-cutover", { ...proof, mounts: "m", opener: input.unseal });
     const digestOf = async (content: ModelContent) =>
       (
@@ -237,7 +238,7 @@ describe("the trial of stage cutover", () => {
           hmacKey: await inventoryKey(kube, "openbao"),
         })
       ).digest;
-    const saved = async () => (await loadInventory(kube, "openbao", "cutover"))?.digest;
+    const saved = async () => (await loadInventory(storeOf(kube), "cutover"))?.digest;
     return { ...found, digestOf, saved, again: () => run({ ...input, step: "trial-cutover" }) };
   }
 
@@ -317,7 +318,7 @@ describe("the trial of a large store", () => {
     const { sampled, byNameOnly } = await run();
     assert.deepEqual([sampled, byNameOnly], [true, 10_002 - 100]);
     assert.match(said.join(), /9,902 items that were only checked to exist, because a large store/);
-    const before = (await loadInventory(kube, "openbao", "backup"))!;
+    const before = (await loadInventory(storeOf(kube), "backup"))!;
     assert.equal(
       before.entries.filter(({ kind, digests }) => kind === "kv2" && digests.length > 0).length,
       2,
@@ -432,7 +433,7 @@ describe("a secret that the trial's copy lacks, with key holders (F23)", () => {
       const { raft, kube, before, run } = await listed();
       Reflect.deleteProperty(raft[engine], name);
       await refuses(run(PEOPLE), "F23", /1 item missing or different.*nothing was migrated/);
-      assert.deepEqual((await loadInventory(kube, "openbao", "backup"))?.entries, before.entries);
+      assert.deepEqual((await loadInventory(storeOf(kube), "backup"))?.entries, before.entries);
     });
 
     it(`needs no control copy, and so no further unseal, if a client has since deleted it from a ${engine} mount`, async () => {

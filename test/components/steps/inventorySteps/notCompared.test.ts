@@ -9,6 +9,7 @@ import { compareCutover } from "../../../../components/steps/cutover/compareCuto
 import { comparing } from "../../../support/fakes/comparing";
 import type { ModelContent } from "../../../support/fakes/modelOpenBao";
 import { refuses } from "../../../support/refuses";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 const NOT_COMPARED = /Not compared through the API: the content of 1 mount or path \(cloud\)/;
 
@@ -65,9 +66,9 @@ describe("the comparison of tokens and leases after the migration (F23)", () => 
   ): Promise<{ context: AnyContext; said: string[] }> {
     const fixture = await comparing((content) => (content.tokens = tokens));
     const { kube } = fixture.context;
-    const before = (await loadInventory(kube, "openbao", "cutover"))!;
+    const before = (await loadInventory(storeOf(kube), "cutover"))!;
     const counts = { tokens: counted.tokens, leases: { "cloud/": counted.leases } };
-    await saveInventory(kube, "openbao", label, { ...before, counts });
+    await saveInventory(storeOf(kube), label, { ...before, counts });
     return fixture;
   }
 

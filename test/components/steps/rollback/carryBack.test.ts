@@ -13,6 +13,7 @@ import { loadInventory } from "../../../../components/openbao/inventory/inventor
 import { modelContent } from "../../../support/fakes/modelOpenBao";
 import { trialJobs } from "../../../support/fakes/trialJobs";
 import { asColleague } from "../../../support/takeOver/colleague";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 async function stopped(exitCode: number, facts: object): Promise<StepFixture> {
   const fixture = await moved("rollback-swap").wrote("rollback-begin", "act", { way: "keep-writes" });
@@ -112,7 +113,7 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
     jobsEndInTurn(fixture, JOB, OTHER_TABLES, [0, { kept: 7 }]);
     assert.equal((await run()).observed["kept"], 7);
     assert.deepEqual(names(), [JOB, "openbao-raft-trial", JOB]);
-    assert.ok((await loadInventory(fixture.kube, "openbao", "rollback"))!.entries.length > 0);
+    assert.ok((await loadInventory(storeOf(fixture.kube), "rollback"))!.entries.length > 0);
   });
 
   it("does not run again if the new trial after a change of mounts loses a secret, and the server restarts on Raft", async () => {
@@ -126,7 +127,7 @@ describe("the Job of a rollback that keeps the writes (hazard F67)", () => {
       /the rollback would change this store.*Nothing was moved.*serves from Raft again/s,
     );
     assert.deepEqual(names(), [JOB, "openbao-raft-trial"]);
-    assert.equal(await loadInventory(fixture.kube, "openbao", "rollback"), undefined);
+    assert.equal(await loadInventory(storeOf(fixture.kube), "rollback"), undefined);
   });
 
   it("says that OpenBao is down if the Job refuses and the server does not come back on Raft", async () => {

@@ -8,6 +8,7 @@ import { rollbackCompare } from "../../../../components/steps/rollback/rollbackC
 import { ModelOpenBao, modelContent, type ModelContent } from "../../../support/fakes/modelOpenBao";
 import { StepFixture } from "../../../support/fixtures/stepContext";
 import { intercepted } from "../../../support/fakes/fakeOpenBao";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 /**
  * Returns a server that is back on file storage, with an inventory of Raft. The steps in `later` were done
@@ -19,7 +20,7 @@ async function back(...later: string[]): Promise<AnyContext & { content: ModelCo
   const model = new ModelOpenBao(modelContent());
   const hmacKey = await inventoryKey(kube, "openbao");
   for (const label of ["cutover", "rollback"])
-    await saveInventory(kube, "openbao", label, await takeInventory(model, "token", { hmacKey }));
+    await saveInventory(storeOf(kube), label, await takeInventory(model, "token", { hmacKey }));
   await fixture.done("inventory-cutover");
   await fixture.done("rollback-inventory", { entries: 12 });
   for (const step of later) await fixture.done(step);
@@ -44,7 +45,7 @@ describe("step rollback-compare, which counts the writes that a rollback discard
     const raft = new ModelOpenBao(modelContent());
     raft.content.kv1["top"] = { n: "written on Raft" };
     const hmacKey = await inventoryKey(ctx.kube, "openbao");
-    await saveInventory(ctx.kube, "openbao", "rollback", await takeInventory(raft, "token", { hmacKey }));
+    await saveInventory(storeOf(ctx.kube), "rollback", await takeInventory(raft, "token", { hmacKey }));
     delete ctx.content.kv1["app/db"];
     assert.deepEqual((await rollbackCompare.act(ctx)).leftBehind, {
       entries: 0,
@@ -122,7 +123,7 @@ describe("the comparison after a rollback that keeps the writes", () => {
     ctx.content.more = mounts;
     const hmacKey = await inventoryKey(ctx.kube, "openbao");
     const onCopy = await takeInventory(new ModelOpenBao(ctx.content), "token", { hmacKey });
-    await saveInventory(ctx.kube, "openbao", "rollback", onCopy);
+    await saveInventory(storeOf(ctx.kube), "rollback", onCopy);
     ctx.content.more = { ...mounts, "GET identity/oidc/config": { issuer: "https://id.example.test" } };
     assert.equal((await rollbackCompare.act(ctx)).added, 0);
   });

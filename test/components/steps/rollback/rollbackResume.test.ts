@@ -11,6 +11,7 @@ import { refusesToAct } from "../../../support/refuses";
 import { StepFixture, RELEASE, SECRETS } from "../../../support/fixtures/stepContext";
 import { ModelOpenBao, modelContent } from "../../../support/fakes/modelOpenBao";
 import { type HelmRelease, fluxRelease } from "../../../../components/release/flux/helmRelease";
+import { storeOf } from "../../../support/fixtures/inventoryAccess";
 
 describe("step rollback-resume", () => {
   it("resumes nothing while openbao-0 does not serve from file storage (hazard I1)", async () => {
@@ -56,7 +57,7 @@ describe("the inventories, which name every secret, after a rollback", () => {
     const hmacKey = await inventoryKey(kube, "openbao");
     const inventory = await takeInventory(new ModelOpenBao(modelContent()), "token", { hmacKey });
     for (const label of ["backup", "cutover", "rollback"])
-      await saveInventory(kube, "openbao", label, inventory);
+      await saveInventory(storeOf(kube), label, inventory);
     const kept = async () =>
       (await kube.list(SECRETS))
         .map(({ metadata }) => metadata?.name ?? "")

@@ -9,6 +9,7 @@ import { stop } from "../../../../../components/steps/cutover/stop";
 import { comparing } from "../../../../support/fakes/comparing";
 import { jobsEnd } from "../../../../support/fakes/jobsEnd";
 import { STEP_KEY, StepFixture, SCALE } from "../../../../support/fixtures/stepContext";
+import { storeOf } from "../../../../support/fixtures/inventoryAccess";
 
 const PROOF = { store: "store", fingerprint: keyFingerprint(STEP_KEY, "store"), largest: 5 };
 
@@ -60,7 +61,7 @@ describe("the last checks before step stop stops the server", () => {
 
   it("refuse a reseed if clients have since written an item that no Job creates again (hazard I48)", async () => {
     const { context } = await comparing((content) => (content.kv1["app/new"] = { n: 1 }));
-    const before = await loadInventory(context.kube, "openbao", "cutover");
+    const before = await loadInventory(storeOf(context.kube), "cutover");
     const reseed = { jobs: [], discard: contentOf(before!).map(({ name }) => name) };
     const fixture = {
       ...context,
