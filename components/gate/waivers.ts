@@ -25,7 +25,15 @@ export function waiverOf(
 const MAX_WAIVER_DAYS = 90;
 
 /** The checks of earlier releases that no longer exist. A waiver that names one is accepted, and has no effect. */
-const RETIRED_CHECKS: readonly string[] = ["plain-service-clients", "image-present", "unsealer-egress"];
+const RETIRED_CHECKS: readonly string[] = [
+  "plain-service-clients",
+  "image-present",
+  "unsealer-egress",
+  "cron-jobs",
+  "key-file-restart",
+  "pod-webhooks",
+  "push-secrets",
+];
 
 /** The lifetime, in days, of a waiver that a remedy suggests. */
 const OFFERED_DAYS = 30;

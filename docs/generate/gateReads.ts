@@ -79,9 +79,7 @@ export const CLUSTER_READS: readonly KubePermission[] = [
   ...permissions("get", "persistentvolumes"),
   ...permissions("list", "persistentvolumes"),
   ...permissions("list", "storageclasses", "storage.k8s.io"),
-  ...permissions("list", "mutatingwebhookconfigurations", "admissionregistration.k8s.io"),
   ...permissions("list", "ciliumclusterwidenetworkpolicies", "cilium.io"),
-  ...permissions("list", "pushsecrets", "external-secrets.io"),
   ...permissions("list", "applications", "argoproj.io"),
   ...permissions("list", "backups backupstoragelocations podvolumebackups datauploads", "velero.io"),
   // This one is optional. Without it, check volume-users does not know which audit claims Velero selects.

@@ -28,7 +28,7 @@ import type { GitKeyView } from "./keys/readGitKey";
 import type { PgpProblem } from "../../openbao/keys/pgpKeys";
 import type { KeyCopy } from "../../openbao/keys/readKeyCopies";
 import type { KeyProofView, KeySecretView } from "../../openbao/keys/keySecretView";
-import type { EndpointsView, ServiceView, WebhookView } from "./raft/readNetwork";
+import type { EndpointsView, ServiceView } from "./raft/readNetwork";
 import type { BudgetView } from "../../cluster/budget";
 import { readRaftWrites, type RaftWritesView } from "./raft/readRaftWrites";
 import type { RehearsalView, StackTarget } from "./backup/readRehearsal";
@@ -195,14 +195,10 @@ export interface ClusterState extends FluxState {
   readonly lostEdits: Observed<EditsView | undefined>;
   /** Undefined unless the config asks for a rollback to file storage. */
   readonly wayBack: Observed<WayBackView | undefined>;
-  readonly cronJobs: Observed<
-    readonly (JobView & { readonly suspended: boolean; readonly schedule: string })[]
-  >;
+  readonly cronJobs: Observed<readonly (JobView & { readonly suspended: boolean })[]>;
   readonly jobs: Observed<readonly JobView[]>;
   /** The workloads that unseal or initialise a server. */
   readonly unsealers: Observed<UnsealersView>;
-  /** The PushSecrets of External Secrets that are refreshed periodically, as namespace/name. */
-  readonly pushSecrets: Observed<readonly string[]>;
   /** The autoscalers that target the StatefulSet. */
   readonly autoscalers: Observed<readonly AutoscalerView[]>;
   /** Argo CD Applications with objects in the namespace; undefined without Argo CD. */
@@ -214,7 +210,6 @@ export interface ClusterState extends FluxState {
   readonly monitoring: Observed<MonitoringView | undefined>;
   /** Read only if the config sets `alerts.enabled`. */
   readonly ruleSelections: Observed<readonly RuleSelection[]>;
-  readonly podWebhooks: Observed<readonly WebhookView[]>;
   /** How the pod template's containers differ from those of the first server's pod, apart from the node id. */
   readonly pendingContainers: Observed<readonly string[]>;
   /** The fields in which the pod template differs from each server's pod, by the pod's name. */

@@ -17,7 +17,7 @@ import { leaseView } from "./cluster/readLease";
 import { findKeySecret } from "../../openbao/keys/keySecret";
 import { keyProofView, keySecretView } from "../../openbao/keys/keySecretView";
 import { tokenInFile } from "./server/readServers";
-import { endpointsView, podWebhooks, serviceView, type EndpointsView } from "./raft/readNetwork";
+import { endpointsView, serviceView, type EndpointsView } from "./raft/readNetwork";
 import { budgetView } from "../../cluster/budget";
 import { readPolicies } from "./raft/readPolicies";
 import { storePlace } from "./storage/readDataVolume";
@@ -82,7 +82,6 @@ export function readNamespaced(reader: Reader) {
   );
   const book = then(shared, ({ run }) => run);
   const otherMigration = then(shared, ({ other }) => other);
-  const spaceLabels = space.then((seen) => labelsAt(valueOr(seen, undefined), "metadata", "labels"));
   const podLabels = serverLabels(release, set);
 
   const journal = then(book, (run) => currentEntries(run?.entries ?? []));
@@ -168,18 +167,10 @@ export function readNamespaced(reader: Reader) {
       items.map((item) => ({
         ...jobView(item),
         suspended: booleanAt(item, "spec", "suspend") === true,
-        schedule: textAt(item, "spec", "schedule") ?? "",
       })),
     ),
     jobs: then(list("the Jobs", `/apis/batch/v1/namespaces/${namespace}/jobs`), (items) =>
       items.map((item) => jobView(item)),
-    ),
-    podWebhooks: then(
-      list("the mutating webhooks", "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations"),
-      async (items) => {
-        const server = { pod: await podLabels, namespace: await spaceLabels };
-        return items.flatMap((item) => podWebhooks(item, server));
-      },
     ),
     pendingContainers: then(Promise.all([set, podObjects]).then(known), ([one, all]) => {
       const pod = valueOr(all, []).find((item) => item.metadata?.name === `${release}-0`);

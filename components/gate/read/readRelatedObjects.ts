@@ -1,8 +1,8 @@
 import { migrationMethod } from "../../config/migrationMethod";
 import type { MigrationConfig } from "../../config/configSchema";
-import { itemsOf, type KubeReader } from "../../cluster/kubeClient";
+import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
-import { textAt, nameOf } from "../../cluster/fields";
+import { textAt } from "../../cluster/fields";
 import { shareNames, type KeySecretObject } from "../../openbao/keys/keySecret";
 import type { KeySecretView } from "../../openbao/keys/keySecretView";
 import { readPgpKeys } from "../../openbao/keys/pgpKeys";
@@ -65,7 +65,6 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
       async (kube) => readAccess(kube, reader.config, await pendingHelmRelease(releaseObject), await storage),
       PERMISSIONS_TIMEOUT_FACTOR * reader.timeoutMs,
     ),
-    pushSecrets: reader.read("the PushSecrets", readPushSecrets),
     autoscalers: reader.read("the autoscalers", (kube) => readAutoscalers(kube, reader.config)),
     argo: reader.read("the Argo CD Applications", (kube) => readArgo(kube, reader.config)),
     application: reader.read("the server's Argo CD Application", (kube) =>
@@ -173,21 +172,4 @@ async function readKeyInGit(reader: Reader, secret: Promise<Observed<KeySecretOb
 async function servesRules(kube: KubeReader, namespace: string): Promise<boolean> {
   const path = `/apis/monitoring.coreos.com/v1/namespaces/${namespace}/prometheusrules`;
   return (await kube.find<KubeObject>(path, { limit: "1" })) !== undefined;
-}
-
-/**
- * Returns the PushSecrets that are refreshed periodically, as namespace/name. It uses the first API version that the
- * cluster serves. Returns an empty list if External Secrets is not installed.
- */
-async function readPushSecrets(kube: KubeReader): Promise<string[]> {
-  for (const version of ["v1", "v1beta1", "v1alpha1"]) {
-    const path = `/apis/external-secrets.io/${version}/pushsecrets`;
-    const answer = await kube.find<KubeObject>(path);
-    if (answer === undefined) continue;
-    return itemsOf(path, answer)
-      .slice(0, 1000)
-      .filter((one) => !/^0[a-z]*$/.test(textAt(one, "spec", "refreshInterval") ?? ""))
-      .map((one) => `${textAt(one, "metadata", "namespace") ?? ""}/${nameOf(one)}`);
-  }
-  return [];
 }

@@ -201,7 +201,7 @@ describe("the gate", () => {
       /^Stopped before stage replicas: 1 problem\. The checks changed nothing\.\n\nFix these first:\n- /,
     );
     assert.match(text, /\nChecks that passed:\n  all stages +(\d+) of \1\n  network +(\d+) of \2\n/);
-    assert.match(text, /\n  replicas +9 of 10\n/);
+    assert.match(text, /\n  replicas +8 of 9\n/);
     assert.doesNotMatch(text, /source-unsealed/);
     assert.match(all, /^PASS +source-unsealed +every /m);
     for (const row of report.rows) assert.ok(all.includes(` ${row.check.id} `), row.check.id);

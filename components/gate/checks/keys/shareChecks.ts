@@ -1,13 +1,11 @@
 import { sealOf, unsealMethodIn, sharesWereDistributed } from "../../derived/seal";
 import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
-import { docsPath, removeConfig } from "../../../config/commands";
-import { hasKeyFileFault, NO_KEY_FILE } from "./keyChecks";
+import { removeConfig } from "../../../config/commands";
 import { amount } from "../../../text/text";
 import { askToSet } from "../../../config/remedy";
 import { describeKeyFile } from "../../../openbao/keys/keyFile";
 import type { SealStatus } from "../../../openbao/openBaoStatus";
 import { useKeyHolders } from "../../../openbao/keys/keySource";
-import { isPastStage } from "../../derived/progress";
 
 const NOT_USED = "the program does not unseal with a key file";
 
@@ -53,27 +51,6 @@ export const shareChecks: readonly Check[] = [
       ...askToSet("keyFile", "the path of the right file, if it is elsewhere"),
       ...useKeyHolders(config),
     ],
-  },
-  {
-    id: "key-file-restart",
-    stage: "every",
-    hazard: {
-      ids: ["F24"],
-      loss: "a server that restarts, for example when its node is drained, stays sealed until somebody unseals it",
-    },
-    severity: "warn",
-    waivable: true,
-    isReminder: true,
-    examines: "whether the key shares are only in the key file",
-    judge: (state, config) => {
-      const expected = "somebody who can unseal a server after each restart, also after the migration";
-      if (config.keyFile === undefined || unsealMethodIn(state, config) !== "secret")
-        return notApplicable(NOT_USED);
-      if (hasKeyFileFault(state)) return notApplicable(NO_KEY_FILE);
-      if (isPastStage(state, "verify")) return notApplicable("stage land says how to unseal a server");
-      return fail("the servers will not unseal themselves after a restart", expected);
-    },
-    remedy: `Nothing has to change for the migration. Keep the key file safe, and unseal each server that restarts later. The command status shows how (${docsPath("seals.md#key-shares-in-a-file")}).`,
   },
   {
     id: "share-pgp-keys",

@@ -227,21 +227,18 @@ export const raftChecks: readonly Check[] = [
     stage: "replicas",
     hazard: {
       ids: ["I36"],
-      loss: "restarts are outages, drains hang, and data has one copy",
+      loss: "each drain of the server's node hangs",
     },
     severity: "warn",
     waivable: true,
     examines: "the config key replicas, and whether the Helm values disable the chart's disruption budget",
     judge: ({ release }, { replicas }) => {
       if (replicas > 1) return notApplicable("the config has more than one replica");
-      const isChartBudgetOff = valueOr(release, undefined)?.pdbOff === true;
-      const found = `the migration ends with one node${isChartBudgetOff ? "" : ", which a drain cannot evict"}`;
-      const remedy =
-        "If one node is enough, there is nothing to do. Otherwise set the config key replicas to 3.";
+      if (valueOr(release, undefined)?.pdbOff === true)
+        return notApplicable("the chart's disruption budget is disabled");
       return fail(
-        found,
-        "three nodes, or a waiver if one node is enough",
-        isChartBudgetOff ? remedy : undefined,
+        "the migration ends with one node, which a drain cannot evict",
+        "three nodes, or no disruption budget",
       );
     },
     remedy: `Set the Helm value ${VALUES.budgetEnabled} to false.`,

@@ -1,10 +1,10 @@
-import { notApplicable, judgeObserved, failIfAny, pass, type Check } from "../check";
+import { notApplicable, judgeObserved, failIfAny, type Check } from "../check";
 import { hasLeftOldStore } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { kubectl } from "../../../config/commands";
 import { showQuotas } from "../shared/remedyParts";
 
-/** Checks for Jobs, PushSecrets, webhooks and quotas that could disturb the migration. */
+/** Checks for Jobs and quotas that could disturb the migration. */
 export const workloadChecks: readonly Check[] = [
   {
     id: "active-jobs",
@@ -37,64 +37,6 @@ export const workloadChecks: readonly Check[] = [
       "Wait until the Job has ended, or delete it if it never will. This shows its progress:",
       kubectl(["get", "jobs"]),
     ],
-  },
-  {
-    id: "cron-jobs",
-    stage: "cutover",
-    hazard: { ids: ["F22", "I24"], loss: "a CronJob starts during the outage" },
-    severity: "warn",
-    waivable: true,
-    examines: "CronJobs in the namespace",
-    judge: ({ cronJobs }) => {
-      const expected = "any CronJobs, because stage cutover suspends them and stage land resumes them";
-      return judgeObserved(cronJobs, expected, (list) => {
-        const live = list.filter((job) => !job.suspended).map((job) => `${job.name} (${job.schedule})`);
-        return pass(live.length === 0 ? "none" : `will be paused: ${live.join(", ")}`, expected);
-      });
-    },
-    remedy: "There is nothing to do.",
-  },
-  {
-    id: "push-secrets",
-    stage: "cutover",
-    hazard: {
-      ids: ["F23", "I48"],
-      loss: "the PushSecret writes new random values into the store during the migration",
-    },
-    severity: "warn",
-    waivable: true,
-    examines: "PushSecrets of External Secrets",
-    judge: ({ pushSecrets }) => {
-      const expected = "no PushSecret with a refresh interval";
-      return judgeObserved(pushSecrets, expected, (names) => failIfAny(names, "none", expected));
-    },
-    remedy:
-      'Set its refreshInterval to "0" until stage land has ended. If it comes from Git, make the change there.',
-  },
-  {
-    id: "pod-webhooks",
-    stage: "replicas",
-    hazard: {
-      ids: ["I9"],
-      loss: "if the webhook keeps OpenBao from changing the labels of its pods, the leader's Service has no endpoint",
-    },
-    severity: "warn",
-    waivable: true,
-    examines: "mutating webhooks that intercept pod updates",
-    judge: ({ podWebhooks }) => {
-      const expected = "no mutating webhook on UPDATE of pods";
-      return judgeObserved(podWebhooks, expected, (hooks) =>
-        failIfAny(
-          hooks
-            .filter((hook) => hook.operations.some((one) => one === "UPDATE" || one === "*"))
-            .map((hook) => hook.name),
-          "none",
-          expected,
-        ),
-      );
-    },
-    remedy:
-      "Make sure that the webhook lets OpenBao change the labels openbao-* of its pods. Stage verify checks the endpoints of the leader's Service.",
   },
   {
     id: "quota-room",

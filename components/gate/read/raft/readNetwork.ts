@@ -1,5 +1,4 @@
-import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
-import { selectorMatchesLabels } from "../../../cluster/selector";
+import { booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
 import { exposureOf } from "../../../cluster/exposure";
 
 export interface ServiceView {
@@ -40,42 +39,4 @@ export function endpointsView(slices: readonly unknown[], service: string): Endp
     .flatMap((slice) => listAt(slice, "endpoints"))
     .map((endpoint) => textAt(endpoint, "targetRef", "name") ?? textsAt(endpoint, "addresses")[0] ?? "?");
   return { service, exists: own.length > 0, pods: [...new Set(pods)].sort() };
-}
-
-/** A webhook that can change or refuse a pod. */
-export interface WebhookView {
-  readonly name: string;
-  readonly operations: readonly string[];
-}
-
-/**
- * Matches the webhooks of the OpenBao and Vault agent injectors. They are ignored, because they change a pod
- * only once, and only if the pod requests an agent.
- */
-const INJECTOR = /^(?:vault\.hashicorp\.com|openbao\.org)$/;
-
-type Labels = Readonly<Record<string, string>>;
-
-/**
- * Returns the webhooks of a MutatingWebhookConfiguration that apply to the server's pods.
- * @param server the labels of the server's pods and of their namespace
- */
-export function podWebhooks(
-  object: unknown,
-  server: { readonly pod: Labels; readonly namespace: Labels },
-): WebhookView[] {
-  return listAt(object, "webhooks").flatMap((hook) => {
-    const rules = listAt(hook, "rules").filter(
-      (rule) =>
-        textsAt(rule, "resources").some((one) => ["pods", "*", "pods/*", "*/*"].includes(one)) &&
-        (at(rule, "apiGroups") === undefined ||
-          textsAt(rule, "apiGroups").some((one) => ["", "*"].includes(one))),
-    );
-    const selects =
-      selectorMatchesLabels(at(hook, "objectSelector") ?? {}, server.pod) &&
-      selectorMatchesLabels(at(hook, "namespaceSelector") ?? {}, server.namespace);
-    if (rules.length === 0 || !selects || INJECTOR.test(textAt(hook, "name") ?? "")) return [];
-    const operations = [...new Set(rules.flatMap((rule) => textsAt(rule, "operations")))].sort();
-    return [{ name: `${nameOf(object)}/${textAt(hook, "name") ?? "?"}`, operations }];
-  });
 }

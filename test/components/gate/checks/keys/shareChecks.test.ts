@@ -42,10 +42,9 @@ async function preview(fixture: GateFixture, keyFile: string, values: Record<str
 }
 
 describe("the gate with a key file", () => {
-  it("needs no Secret, and warns that the servers stay sealed after a restart", async () => {
-    const { text, failed } = await preview(source(), keyFileWith(WHOLE));
+  it("needs no Secret", async () => {
+    const { failed } = await preview(source(), keyFileWith(WHOLE));
     assert.equal(failed, "");
-    assert.match(text, /the servers will not unseal themselves after a restart/);
   });
 
   const withToken = (shares: readonly string[]) => JSON.stringify({ keys: shares, root_token: ROOT_TOKEN });
@@ -76,9 +75,8 @@ describe("the gate with a key file", () => {
 
   it("needs only the token in the file if the server uses auto-unseal", async () => {
     const fixture = source({ type: "awskms", recovery_seal: true, t: 3, n: 5 });
-    const { text, failed } = await preview(fixture, keyFileWith(JSON.stringify({ root_token: ROOT_TOKEN })));
+    const { failed } = await preview(fixture, keyFileWith(JSON.stringify({ root_token: ROOT_TOKEN })));
     assert.equal(failed, "");
-    assert.doesNotMatch(text, /will not unseal themselves/);
   });
 
   it("reports a key in the file that is not the tested key, and has the key tested again when the file changes", async () => {

@@ -4,10 +4,9 @@ import {
   NS,
   raftFixture,
   raftFixtureAfter,
-  RELEASE,
   STATEFUL_SET,
 } from "../../../../support/fixtures/gateFixture";
-import { server, template } from "./hazardParts";
+import { template } from "./hazardParts";
 import { withMountedScript } from "./followerHazards";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -33,14 +32,6 @@ export const raftHazards: readonly PlantedHazard[] = [
     plant: () => undefined,
     config: { replicas: 1 },
     found: /^the migration ends with one node, which a drain cannot evict$/,
-  },
-  {
-    check: "one-node",
-    title: "a migration that ends with one node and has the chart's disruption budget disabled (I36)",
-    plant: (fixture) => fixture.patch(RELEASE, server({ ha: { disruptionBudget: { enabled: false } } })),
-    found: /with one node$/,
-    remedy: /replicas to 3/,
-    config: { replicas: 1 },
   },
   {
     check: "raft-leader",

@@ -1,5 +1,3 @@
-import { UNSEAL_KEY } from "../../../../support/fixtures/gateFixture";
-import { keyFileWith } from "../../../../support/fixtures/keyFiles";
 import { PGP } from "../../../../support/fixtures/pgp";
 import type { PlantedHazard } from "./plantedHazard";
 
@@ -12,16 +10,6 @@ export const shareHazards: readonly PlantedHazard[] = [
     config: { keyFile: "no-such-key-file.txt" },
     plant: () => undefined,
     found: /no-such-key-file.txt" does not exist/,
-  },
-  {
-    check: "key-file-restart",
-    title: "that the unseal key is only in a key file, so the servers stay sealed after a restart",
-    // Temporary files are removed after each test file, and an earlier one may have loaded this module.
-    get config() {
-      return { keyFile: keyFileWith(UNSEAL_KEY) };
-    },
-    plant: () => undefined,
-    found: /will not unseal themselves after a restart/,
   },
   {
     check: "share-pgp-keys",

@@ -9,32 +9,6 @@ export const workloadHazards: readonly PlantedHazard[] = [
     found: /vault-seed/,
   },
   {
-    check: "cron-jobs",
-    title: "that the user may not list CronJobs",
-    plant: ({ kube }) => kube.fail("get", `${BATCH}/cronjobs`, 403, "Forbidden"),
-    found: /Forbidden/,
-    beside: ["init-jobs", "snapshot-jobs", "unsealers"],
-  },
-  {
-    check: "push-secrets",
-    title: "a PushSecret that periodically writes secrets (I48)",
-    plant: ({ kube }) =>
-      kube.put("/apis/external-secrets.io/v1alpha1/namespaces/flux-system/pushsecrets/seed", {
-        metadata: { namespace: "flux-system" },
-        spec: { refreshInterval: "1h" },
-      }),
-    found: /flux-system\/seed/,
-  },
-  {
-    check: "pod-webhooks",
-    title: "a mutating webhook for updates of pods (I9)",
-    plant: ({ kube }) =>
-      kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/kyverno", {
-        webhooks: [{ name: "freeze", rules: [{ operations: ["UPDATE"], resources: ["pods"] }] }],
-      }),
-    found: /kyverno\/freeze/,
-  },
-  {
     check: "quota-room",
     title: "a quota that is used up (F59)",
     plant: ({ kube }) =>

@@ -258,28 +258,6 @@ describe("other workloads that access the files of the data volume (F30)", () =>
   });
 });
 
-describe("mutating webhooks that cannot touch the server's labels (I9)", () => {
-  const rules = [{ operations: ["CREATE", "UPDATE"], apiGroups: [""], resources: ["pods"] }];
-  const other = { matchLabels: { team: "other" } };
-  const hooks = {
-    "the chart's own injector": { name: "vault.hashicorp.com", rules },
-    "one for other namespaces": { name: "a", rules, namespaceSelector: other },
-    "one for other pods": { name: "a", rules, objectSelector: other },
-    "one for another API group": {
-      name: "a",
-      rules: [{ ...rules[0], apiGroups: ["x.io"], resources: ["*"] }],
-    },
-  };
-  for (const [title, hook] of Object.entries(hooks))
-    it(`are not reported, for example ${title}`, async () => {
-      const fixture = standaloneFixture();
-      fixture.kube.put("/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/x", {
-        webhooks: [hook],
-      });
-      assert.equal((await gateRow(fixture, "pod-webhooks")).outcome, "PASS");
-    });
-});
-
 describe("delivery helm, if another tool may own the Helm release (I1)", () => {
   const fit = (fixture: GateFixture, more = {}) =>
     gateRow(fixture, "delivery-fits", { delivery: "helm", ...more });
