@@ -82,7 +82,8 @@ async function plan() {
   stages.add("backup", BackupStage, { config, keySecretVersion: keySecretVersion(state), isDataOnRaft });
   if (liveConfig !== undefined) stages.add("cutover", CutoverStage, { config, ...liveConfig, isDataOnRaft });
   stages.add("replicas", ReplicasStage, { config, serviceValues: plannedServiceValues(state, config) });
-  stages.add("verify", VerifyStage, { config, hasPrometheusRules: valueOr(state.prometheusRules, true) });
+  const canCreateAlerts = valueOr(state.prometheusRules, true) && !valueOr(state.isAlertNameTaken, false);
+  stages.add("verify", VerifyStage, { config, canCreateAlerts });
   stages.add("land", LandStage, { config, chart: planParts.chart, wasSummaryShown });
   stages.add("harden", HardenStage, { config });
   const cleanup = config.cleanup && new CleanupStage("cleanup", { config }, { dependsOn: stages.end });

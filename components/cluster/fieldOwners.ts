@@ -13,6 +13,10 @@ export const OUR_MANAGERS = {
 /** The labels on every object that this program creates. */
 export const OUR_LABELS = { "app.kubernetes.io/managed-by": "openbao-raft-migration" } as const;
 
+export function hasOurLabels(object: unknown): boolean {
+  return Object.entries(OUR_LABELS).every(([name, value]) => at(object, "metadata", "labels", name) === value);
+}
+
 /** One entry of `metadata.managedFields`, limited to the fields that this program reads. */
 export interface ManagedFields {
   manager?: string;

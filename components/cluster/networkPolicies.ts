@@ -1,5 +1,6 @@
 // Reads NetworkPolicies and Cilium's policies, and works out which of them apply to a pod.
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt, textsAt } from "./fields";
+import { hasOurLabels } from "./fieldOwners";
 import { itemsOf, type KubeReader } from "./kubeClient";
 import type { KubeObject } from "./kubeObject";
 import { selectorMatchesLabels } from "./selector";
@@ -20,6 +21,8 @@ export interface Policy {
   readonly name: string;
   /** A NetworkPolicy has one spec. A Cilium policy may have several, each with its own selector. */
   readonly specs: readonly unknown[];
+  /** Set if the policy has this program's label. */
+  readonly isOurs?: true;
 }
 
 /** Everything by which a policy can select a pod. */
@@ -54,7 +57,12 @@ export async function listPolicies(
   return itemsOf(path, answer)
     .filter((object) => at(object, "metadata", "labels", PROBE_LABEL) === undefined)
     .filter((object) => kind === "NetworkPolicy" || !isRejected(kind, object))
-    .map((object) => ({ kind, name: nameOf(object), specs: specsOf(object) }));
+    .map((object) => ({
+      kind,
+      name: nameOf(object),
+      specs: specsOf(object),
+      ...(hasOurLabels(object) && { isOurs: true }),
+    }));
 }
 
 function specsOf(object: unknown): unknown[] {

@@ -3,8 +3,8 @@ import { OpenBaoAlerts } from "./resources/openBaoAlerts";
 import { MigrationStage, type StageArgs } from "./stage";
 
 export interface VerifyStageArgs extends StageArgs {
-  /** False only if the cluster is known to lack the PrometheusRule CRD. */
-  readonly hasPrometheusRules: boolean;
+  /** False only if the cluster is known to lack the PrometheusRule CRD, or the user's own rule has that name. */
+  readonly canCreateAlerts: boolean;
 }
 
 /**
@@ -15,7 +15,7 @@ export class VerifyStage extends MigrationStage {
   constructor(name: string, args: VerifyStageArgs, opts?: pulumi.ComponentResourceOptions) {
     super("verify", "openbao-migration:components:VerifyStage", name, args.config, opts);
     const { namespace, release, replicas, alerts } = args.config;
-    if (alerts.enabled && args.hasPrometheusRules) {
+    if (alerts.enabled && args.canCreateAlerts) {
       const { labels } = alerts;
       // This name is fixed, and does not change with the stage's name after a rollback. Under a new name,
       // Pulumi would create the same object again, and then drop the old resource.

@@ -18,6 +18,7 @@ import { followerChecks } from "./raft/followerChecks";
 import { gitKeyChecks } from "./keys/gitKeyChecks";
 import { hardenChecks } from "./keys/hardenChecks";
 import { keyChecks } from "./keys/keyChecks";
+import { nameChecks } from "./cluster/nameChecks";
 import { neighbourChecks } from "./cluster/neighbourChecks";
 import { networkChecks } from "./raft/networkChecks";
 import { outsideCopyChecks } from "./backup/outsideCopyChecks";
@@ -49,6 +50,7 @@ export const checks: readonly Check[] = [
   ...baseChecks,
   ...targetChecks,
   ...neighbourChecks,
+  ...nameChecks,
   ...sourceChecks,
   ...methodChecks,
   ...versionChecks,

@@ -207,6 +207,8 @@ export interface ClusterState extends FluxState {
   readonly application: Observed<ApplicationView | undefined>;
   /** True if the cluster has the PrometheusRule resource type. */
   readonly prometheusRules: Observed<boolean>;
+  /** True if alerts are enabled, and a PrometheusRule of the user's has the name of this program's. */
+  readonly isAlertNameTaken: Observed<boolean>;
   readonly monitoring: Observed<MonitoringView | undefined>;
   /** Read only if the config sets `alerts.enabled`. */
   readonly ruleSelections: Observed<readonly RuleSelection[]>;

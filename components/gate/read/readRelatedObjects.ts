@@ -16,7 +16,7 @@ import { readAccess } from "./cluster/readAccess";
 import { readArgo } from "../deliveries/argocd/readArgo";
 import { readAutoscalers } from "./raft/readAutoscalers";
 import { readCheckout, type CheckoutView, type LiveServer } from "./readCheckout";
-import { readMonitoring, readRuleSelections } from "./monitoring/readMonitoring";
+import { readAlertNameTaken, readMonitoring, readRuleSelections } from "./monitoring/readMonitoring";
 import { readSharing } from "./readSharing";
 import { readHelm } from "../deliveries/helm/readHelm";
 import { readDelivery } from "../../release/detectDelivery";
@@ -72,6 +72,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     ),
     prometheusRules: reader.read("the PrometheusRules", (kube) => servesRules(kube, reader.config.namespace)),
     monitoring: readMonitoring(reader),
+    isAlertNameTaken: readAlertNameTaken(reader),
     ruleSelections: readRuleSelections(reader),
     checkout: Promise.all([releaseObject, configMap]).then(([seen, map]) =>
       readGit(reader, {

@@ -16,7 +16,8 @@ export function clusterProvider({
     // temporary folder on every run.
     kubeconfig: "",
     // Our objects may exist before Pulumi creates them: a rollback leaves the network policies and the alerts in
-    // the cluster, and a new stack finds everything that the migration has created so far.
+    // the cluster, and a new stack finds everything that the migration has created so far. The checks policy-name-free
+    // and alert-name-free protect the user's own objects.
     upsertExistingObjects: true,
     // Pulumi applies each resource under a random field manager, so the earlier one would own such an object's fields.
     enablePatchForce: true,

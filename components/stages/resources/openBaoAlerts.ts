@@ -1,6 +1,7 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
 import { alertRules, type AlertRuleOptions } from "./alertRules";
+import { alertRuleName } from "../../cluster/alertRuleName";
 import { OUR_LABELS } from "../../cluster/fieldOwners";
 
 const TYPE = "openbao-migration:components:OpenBaoAlerts";
@@ -24,7 +25,7 @@ export class OpenBaoAlerts extends pulumi.ComponentResource {
         apiVersion: "monitoring.coreos.com/v1",
         kind: "PrometheusRule",
         metadata: {
-          name: `${args.release}-raft`,
+          name: alertRuleName(args.release),
           namespace: args.namespace,
           labels: { ...OUR_LABELS, ...args.labels },
         },

@@ -43,7 +43,7 @@ function build(isDataOnRaft = false): void {
   stage((o) => new BackupStage("backup", args, o));
   stage((o) => new CutoverStage("cutover", { ...args, raftConfig: "hcl", isDataOnRaft }, o));
   stage((o) => new ReplicasStage("replicas", args, o));
-  stage((o) => new VerifyStage("verify", { ...args, hasPrometheusRules: false }, o));
+  stage((o) => new VerifyStage("verify", { ...args, canCreateAlerts: false }, o));
   stage((o) => new LandStage("land", { ...args, chart: "openbao 0.29.2" }, o));
 }
 

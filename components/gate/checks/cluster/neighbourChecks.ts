@@ -1,16 +1,13 @@
-import { createHash } from "node:crypto";
-import { stringify } from "yaml";
 import { specsFor, type Policy } from "../../../cluster/networkPolicies";
 import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import { kubectl, setConfig } from "../../../config/commands";
-import type { MigrationConfig } from "../../../config/configSchema";
-import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { clean } from "../../../text/text";
 import { describeNeighbours, describeOtherMigration, neighboursPage } from "../../derived/neighbours";
 import { isPastOldServer, migrationHasBegun } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
-import { fail, judgeObserved, notApplicable, pass, type Check, type Judgement } from "../check";
+import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
+import { renamePolicy } from "./renamePolicy";
 
 const EXPECTED = "no object of another release under a name that this migration needs";
 
@@ -61,7 +58,12 @@ export const neighbourChecks: readonly Check[] = [
           setConfig({ release: other.release }),
         ]);
       const policy = foreignPolicy(state);
-      if (policy !== undefined) return policyFinding(policy, config);
+      if (policy !== undefined)
+        return fail(
+          `the ${policy.kind} ${POLICY_NAME} selects the servers of another release`,
+          EXPECTED,
+          renamePolicy("The other release's Raft needs this policy", policy, config),
+        );
       if (other === undefined) return pass("no other release has kept objects here", EXPECTED);
       return judgeObserved(state.leftConfigMaps, EXPECTED, (names) =>
         names.length === 0
@@ -88,26 +90,4 @@ function foreignPolicy(state: ClusterState): Policy | undefined {
       policy.kind !== "CiliumClusterwideNetworkPolicy" &&
       specsFor(policy, server).length === 0,
   );
-}
-
-function policyFinding({ kind, specs }: Policy, { namespace }: MigrationConfig): Judgement {
-  const [spec, ...more] = specs;
-  const rest = {
-    apiVersion: kind === "NetworkPolicy" ? "networking.k8s.io/v1" : "cilium.io/v2",
-    kind,
-    metadata: { name: `${POLICY_NAME}-${digestOf(specs)}`, namespace },
-    ...(more.length > 0 && { specs: more }),
-  };
-  const remedy: RemedyPart[] = [
-    "The other release's Raft needs this policy, so give it another name. If Git has the policy, rename it there. Otherwise apply this copy:",
-    snippetOf(stringify({ spec, ...rest }, { sortMapEntries: true })),
-    "Only when the policy exists under its new name, delete the old one:",
-    kubectl(["delete", kind.toLowerCase(), POLICY_NAME, "--ignore-not-found"]),
-  ];
-  return fail(`the ${kind} ${POLICY_NAME} selects the servers of another release`, EXPECTED, remedy);
-}
-
-/** Makes the copy's name differ from that of an earlier copy, which a third release would otherwise overwrite. */
-function digestOf(specs: readonly unknown[]): string {
-  return createHash("sha256").update(JSON.stringify(specs)).digest("hex").slice(0, 8);
 }

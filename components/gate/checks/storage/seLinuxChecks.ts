@@ -7,7 +7,8 @@ import { fittingNodes } from "../../../cluster/nodeFit";
 import { seLinuxLevelOf } from "../../../cluster/readWorkload";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
-import { isDataMigrated, migrationHasBegun, pod0 } from "../../derived/progress";
+import { pod0 } from "../../derived/progress";
+import { isBeforeCutover } from "../../derived/runBegins";
 import type { ClusterState } from "../../read/clusterState";
 import { VALUES } from "../../../chart/values";
 
@@ -59,9 +60,9 @@ export const seLinuxChecks: readonly Check[] = [
     severity: "block",
     examines: "seLinuxOptions.level of the server's pod and its template, if its nodes run Bottlerocket",
     judge: (state, config) =>
-      migrationHasBegun(state) || (state.method.fromFileStorage && isDataMigrated(state))
-        ? notApplicable("the cutover has begun")
-        : judgeLevel(state, config, ALWAYS_ENFORCING),
+      isBeforeCutover(state)
+        ? judgeLevel(state, config, ALWAYS_ENFORCING)
+        : notApplicable("the cutover has begun"),
     remedy: (config, now, state) => [
       ...shareLevel(config, state),
       "If the server's volumes are of a kind that is never relabelled, such as NFS, waive this check instead:",

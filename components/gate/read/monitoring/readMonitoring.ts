@@ -1,6 +1,8 @@
 // Reads the objects of the Prometheus Operator that concern OpenBao: the monitors that scrape it, and the Prometheus
 // instances that could load this program's alerts.
 import { configMapName } from "../../../chart/objects";
+import { alertRuleName } from "../../../cluster/alertRuleName";
+import { hasOurLabels } from "../../../cluster/fieldOwners";
 import { at, nameOf, textAt } from "../../../cluster/fields";
 import { itemsOf, KubeError, type KubeReader } from "../../../cluster/kubeClient";
 import type { KubeObject } from "../../../cluster/kubeObject";
@@ -72,6 +74,16 @@ export function readRuleSelections(reader: Reader): Promise<Observed<readonly Ru
       ruleSelector: at(one, "spec", "ruleSelector"),
       ruleNamespaceSelector: at(one, "spec", "ruleNamespaceSelector"),
     }));
+  });
+}
+
+/** Returns true if this program creates alerts, and somebody else's PrometheusRule has the name that they need. */
+export function readAlertNameTaken(reader: Reader): Promise<Observed<boolean>> {
+  const { namespace, release, alerts } = reader.config;
+  return reader.read("the PrometheusRules", async (kube) => {
+    if (!alerts.enabled) return false;
+    const rule = await kube.find(`${API}/namespaces/${namespace}/prometheusrules/${alertRuleName(release)}`);
+    return rule !== undefined && !hasOurLabels(rule);
   });
 }
 

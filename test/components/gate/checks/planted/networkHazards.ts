@@ -1,3 +1,4 @@
+import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners";
 import {
   NS,
   openPolicy,
@@ -103,6 +104,7 @@ export const networkHazards: readonly PlantedHazard[] = [
     title: "an existing CiliumNetworkPolicy named openbao-raft that opens port 8201 but not 8200 (H4)",
     plant: (fixture) =>
       openPolicy(fixture).kube.put(`${CNP}/openbao-raft`, {
+        metadata: { labels: { ...OUR_LABELS } },
         spec: {
           endpointSelector: {},
           ingress: [

@@ -18,6 +18,7 @@ import { followerHazards } from "./followerHazards";
 import { hardenHazards } from "./hardenHazards";
 import { helmHazards } from "./helmHazards";
 import { keyHazards } from "./keyHazards";
+import { nameHazards } from "./nameHazards";
 import { networkHazards } from "./networkHazards";
 import { outsideCopyHazards } from "./outsideCopyHazards";
 import { policyHazards } from "./policyHazards";
@@ -78,6 +79,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...admissionHazards,
   ...raftWriteHazards,
   ...targetHazards,
+  ...nameHazards,
   ...rehearsalHazards,
   ...rollbackHazards,
 ];

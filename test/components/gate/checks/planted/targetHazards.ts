@@ -7,6 +7,7 @@ import {
   raftFixture,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
+import { OUR_LABELS } from "../../../../../components/cluster/fieldOwners";
 import { raftPolicySpec } from "../../../../../components/cluster/raftPolicyObjects";
 import { withJournalOf, withNeighbour } from "../../../../support/fixtures/neighbours";
 import type { PlantedHazard } from "./plantedHazard";
@@ -63,6 +64,7 @@ export const targetHazards: readonly PlantedHazard[] = [
     title: "that the NetworkPolicy openbao-raft already belongs to another release (F5)",
     plant: (fixture) =>
       withNeighbour(fixture, "keeper", "raft").kube.put(`${POLICIES}/openbao-raft`, {
+        metadata: { labels: { ...OUR_LABELS } },
         spec: raftPolicySpec("keeper", ["Ingress"]),
       }),
     found: /^the NetworkPolicy openbao-raft selects the servers of another release$/,
