@@ -2,8 +2,10 @@ import { bytesOf } from "../../../cluster/fields";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
-import type { Remedy } from "../../../config/remedy";
-import { hasLanded, hasLeftOldStore } from "../../derived/progress";
+import type { Remedy, RemedyPart } from "../../../config/remedy";
+import { hasLanded } from "../../derived/progress";
+import { beginsCutover, isBeforeCutover } from "../../derived/runBegins";
+import { waive } from "../../waivers";
 import { valueOr } from "../../read/observed";
 import type { ClaimView } from "../../read/storage/readStorage";
 import { serverValues } from "../shared/valuesRemedy";
@@ -28,31 +30,36 @@ export const claimSizeCheck: Check = {
     ids: ["F115"],
     loss: "the followers' volumes fill up before the first server's does, although each server needs the same room",
   },
-  severity: "warn",
+  severity: "block",
   waivable: true,
   followersOnly: true,
   examines:
-    "the request and the capacity of the first server's claims, compared with the StatefulSet's claim templates",
+    "the request and the capacity of the first server's claims, compared with the StatefulSet's claim templates. Only a larger request blocks, and only before the cutover",
   judge: withFollowersDue((state, config) => {
     const grown = (valueOr(state.statefulSet, undefined)?.claimTemplates ?? []).flatMap((template) => {
       const first = valueOr(state.claims, []).find(
         (one) => one.template === template.name && one.ordinal === 0,
       );
-      const size = first && sizeOf(first);
-      return size !== undefined && bytes(size) > bytes(template.size) ? [{ template, size }] : [];
+      if (first === undefined || bytes(sizeOf(first)) <= bytes(template.size)) return [];
+      return [{ template, size: sizeOf(first), isRequested: bytes(first.size) > bytes(template.size) }];
     });
     if (grown.length === 0) return notApplicable("no claim is known to be larger than its template");
     const found = grown.map(
       ({ template, size }) =>
         `claim ${template.name}-${config.release}-0 has ${size}, but each follower would request ${template.size}`,
     );
-    const isPaused =
-      valueOr(state.release, undefined)?.pausedByUs === true || (hasLeftOldStore(state) && !hasLanded(state));
-    return fail(
-      found.join("; "),
-      "claim templates that are as large as the first server's claims",
-      isPaused ? enlargeFollowers(grown, config) : enlargeTemplates(grown, config),
-    );
+    // A larger capacity alone may be the provisioner's doing, which the followers then get, too.
+    const isDue = grown.some(({ isRequested }) => isRequested) && beginsCutover(state, config);
+    const remedy =
+      isBeforeCutover(state) || hasLanded(state)
+        ? [
+            ...enlargeTemplates(grown, config),
+            "If the smaller size is enough, or your provisioner rounds it up, waive this check instead:",
+            waive("follower-claim-size", "The smaller claims are large enough", config, state.takenAt),
+          ]
+        : enlargeFollowers(grown, config);
+    const expected = "claim templates that are as large as the first server's claims";
+    return { ...fail(found.join("; "), expected, remedy), isOnlyWarning: !isDue };
   }),
   remedy: `Give the claim templates the size of the first server's claims (${MANUAL}). The finding has the commands.`,
 };
@@ -66,7 +73,7 @@ function sizeOf({ size, capacity = size }: ClaimView): string {
   return bytes(capacity) > Math.max(ROUNDED_UP_BYTES, 1.25 * bytes(size)) ? capacity : size;
 }
 
-export function enlargeTemplates(grown: readonly GrownClaim[], config: MigrationConfig): Remedy {
+export function enlargeTemplates(grown: readonly GrownClaim[], config: MigrationConfig): RemedyPart[] {
   return [
     "Kubernetes cannot change a claim template, so delete the StatefulSet without its pod. The server keeps running:",
     kubectl(["delete", "statefulset", config.release, "--cascade=orphan"]),

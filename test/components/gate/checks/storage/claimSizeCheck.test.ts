@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { unwatchedCutover } from "../../../../support/fixtures/cutover/unwatchedCutover";
-import { NS, standaloneFixture, type GateFixture } from "../../../../support/fixtures/gateFixture";
+import {
+  NS,
+  raftFixtureAfter,
+  standaloneFixture,
+  type GateFixture,
+} from "../../../../support/fixtures/gateFixture";
 import { gateFindings, gateRow } from "../../../../support/gate/gateRow";
 
 const ID = "follower-claim-size";
@@ -15,6 +20,20 @@ describe("check follower-claim-size", () => {
     assert.equal((await gateRow(withCapacity("audit", "10Gi"), ID)).outcome, "NONE");
     assert.equal((await gateRow(withCapacity("data", "11G"), ID)).outcome, "NONE");
     assert.equal((await gateRow(withCapacity("data", "40Gi"), ID, { replicas: 1 })).outcome, "NONE");
+  });
+
+  it("blocks only the cutover, and only if the first claim requests more than the template", async () => {
+    const outcome = async (fixture: GateFixture, stage: string) =>
+      (await gateRow(fixture, ID, { stage })).outcome;
+    const enlarged = (fixture: GateFixture) =>
+      fixture.patch(`${NS}/persistentvolumeclaims/data-openbao-0`, {
+        spec: { resources: { requests: { storage: "20Gi" } } },
+      });
+    assert.equal(await outcome(enlarged(standaloneFixture()), "cutover"), "FAIL");
+    assert.equal(await outcome(enlarged(standaloneFixture()), "backup"), "WARN");
+    assert.equal(await outcome(withCapacity("data", "50Gi"), "cutover"), "WARN");
+    assert.equal(await outcome(enlarged(unwatchedCutover("serving")), "replicas"), "WARN");
+    assert.equal(await outcome(enlarged(raftFixtureAfter("land")), "land"), "NONE");
   });
 
   it("prints the Helm value for the real size of a volume that is much larger than its request", async () => {
