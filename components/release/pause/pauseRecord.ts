@@ -80,7 +80,7 @@ export function pauseStateOf({ metadata, spec }: Suspendable): PauseState {
 }
 
 /** Returns true if the object has this program's pause annotation. */
-export function isMarked({ annotations }: PauseState): boolean {
+export function isMarked({ annotations }: Pick<PauseState, "annotations">): boolean {
   return annotations[PAUSED_ANNOTATION] !== undefined;
 }
 

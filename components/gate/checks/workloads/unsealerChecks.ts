@@ -2,6 +2,9 @@ import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import { docsPath, kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { migrationHasBegun, isPastStage } from "../../derived/progress";
+import type { RemedyPart } from "../../../config/remedy";
+import { beginsCutover, beginsLanding } from "../../derived/runBegins";
+import { waive } from "../../waivers";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { isolates } from "../../../cluster/networkPolicies";
@@ -29,12 +32,15 @@ export const unsealerChecks: readonly Check[] = [
   {
     id: "unsealers",
     stage: "every",
-    hazard: { ids: ["I3"], loss: "a server that restarts may stay sealed" },
-    severity: "warn",
+    hazard: {
+      ids: ["I3"],
+      loss: "a server that restarts may stay sealed, and OpenBao is unavailable once most servers are",
+    },
+    severity: "block",
     waivable: true,
     examines:
-      "the addresses in workloads, hooks and sidecars that unseal the server, in every namespace that you may read",
-    judge: judgeUnsealers,
+      "the addresses in workloads, hooks and sidecars that unseal the server, in every namespace that you may read. An unsealer that is known to miss a server blocks stage land, or the cutover if it is part of the server's pod. Other findings only warn",
+    judge: (state, config) => ({ isOnlyWarning: true, ...judgeUnsealers(state, config) }),
     remedy: (config, _now, state) => unsealerRemedy(config, state),
   },
   {
@@ -111,11 +117,20 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
     const isolated = migrationHasBegun(state) ? isolatedUnsealers(state, config) : [];
     const gaps = `the search left out ${shortList(skipped)}`;
     const note = skipped.length === 0 ? "" : `; ${gaps}`;
-    if (wrong.length + isolated.length > 0)
-      return fail(shortList([...describe(wrong, "unseals", config), ...isolated]) + note, expected, [
+    if (wrong.length + isolated.length > 0) {
+      const cutOff = isolated.map(
+        (one) => `the policy ${POLICY_NAME} also selects the unsealer ${titleOf(one, config)}`,
+      );
+      const misses = wrong.filter(({ target }) => target.kind !== "unknown");
+      const isDue = [...misses, ...isolated].some((one) => mustWorkNow(one, state, config));
+      const remedy = [
         ...(wrong.length > 0 ? unsealerRemedy(config, state, wrong) : []),
         ...(isolated.length > 0 ? [ALLOW_EGRESS] : []),
-      ]);
+        ...(isDue ? unsealOtherwise(config, state) : []),
+      ];
+      const found = shortList([...describe(wrong, "unseals", config), ...cutOff]) + note;
+      return { ...fail(found, expected, remedy), isOnlyWarning: !isDue };
+    }
     const mayHaveOne = all.length === 0 && !migrationHasBegun(state);
     if (config.replicas === 1 || !(isIncomplete || (skipped.length > 0 && mayHaveOne)))
       return pass((shortList(describe(all, "unseals", config)) || "none") + note, expected);
@@ -124,6 +139,23 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
       : `If nothing there unseals OpenBao, there is nothing to do. Otherwise let it address each pod as ${docsPath("unsealers.md")} shows, because the Services will leave out sealed servers.`;
     return unclear(gaps, expected, remedy);
   });
+}
+
+/**
+ * Returns true if the unsealer protects against restarts, which a Job or a deploy tool's hook does not, and this run is
+ * the last chance to correct it. The server's own pod cannot be changed between the cutover and stage land.
+ */
+function mustWorkNow(one: UnsealerView, state: ClusterState, config: MigrationConfig): boolean {
+  if (one.part !== undefined) return beginsCutover(state, config);
+  const runs = one.state === "active" || one.isPausedByUs === true;
+  return runs && one.kind !== "Job" && one.hookOf === undefined && beginsLanding(state, config);
+}
+
+function unsealOtherwise(config: MigrationConfig, { takenAt }: ClusterState): RemedyPart[] {
+  return [
+    "If you will unseal the servers in another way, waive this check instead:",
+    waive("unsealers", "The servers are unsealed in another way", config, takenAt),
+  ];
 }
 
 /** Returns the workloads that address this server. Another server's pod may unseal itself, too. */
@@ -156,10 +188,10 @@ function initJobs({ unsealers }: ClusterState, { namespace }: MigrationConfig): 
 }
 
 /**
- * Describes the unsealers whose egress only this program's policy restricts. That happens if an earlier release has
+ * Returns the unsealers whose egress only this program's policy restricts. That happens if an earlier release has
  * created the policy, or if the user's policies have changed since the cutover.
  */
-function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string[] {
+function isolatedUnsealers(state: ClusterState, config: MigrationConfig): UnsealerView[] {
   const policies = policiesOf(state);
   const server = valueOr(state.policySubjects, undefined)?.servers[0];
   if (config.replicas === 1 || server === undefined) return [];
@@ -169,8 +201,7 @@ function isolatedUnsealers(state: ClusterState, config: MigrationConfig): string
       const pod = { ...server, serviceAccount: "", labels: podLabels };
       const isolating = policies.filter((one) => isolates(one, pod, "egress"));
       return isolating.length > 0 && isolating.every(({ name }) => name === POLICY_NAME);
-    })
-    .map((one) => `the policy ${POLICY_NAME} also selects the unsealer ${titleOf(one, config)}`);
+    });
 }
 
 function describe(found: readonly UnsealerView[], verb: string, config: MigrationConfig): string[] {

@@ -1,4 +1,5 @@
 // Turns the objects that run pods into one list, in which each workload appears once.
+import { isMarked } from "../../../release/pause/pauseRecord";
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
 import { jobView } from "./readJobs";
 
@@ -19,6 +20,8 @@ export interface Workload {
   /** "recorded" is a hook in Helm's record of the release, which need not exist in the cluster. */
   readonly state: "active" | "suspended" | "finished" | "recorded";
   readonly hookOf?: "Helm" | "Argo CD";
+  /** Set for a CronJob that the cutover has suspended, and that stage land resumes. */
+  readonly isPausedByUs?: true;
   /** True for a running Job whose CronJob is in the list, too. */
   readonly isRunOfCronJob: boolean;
   /** The pod's metadata and spec. */
@@ -61,6 +64,7 @@ export function listWorkloads(objects: readonly Listed[]): Workload[] {
       state,
       ...("helm.sh/hook" in annotations && { hookOf: "Helm" }),
       ...("argocd.argoproj.io/hook" in annotations && { hookOf: "Argo CD" }),
+      ...(isMarked({ annotations }) && { isPausedByUs: true }),
       isRunOfCronJob: hasOwner,
       template: at(at(object, "spec", "jobTemplate") ?? object, "spec", "template") ?? object,
     });

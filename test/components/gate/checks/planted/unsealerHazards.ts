@@ -44,6 +44,7 @@ export const unsealerHazards: readonly PlantedHazard[] = [
   {
     check: "unsealers",
     title: "a CronJob that unseals through the Service (I3)",
+    config: { stage: "land" },
     plant: ({ kube }) =>
       kube.put(`${BATCH}/cronjobs/opener`, {
         spec: { jobTemplate: { spec: operator("unseal", "openbao") } },

@@ -11,6 +11,7 @@ import {
   NS,
   POLICIES,
   raftFixture,
+  raftFixtureAfter,
   standaloneFixture,
   STATEFUL_SET,
   UNSEAL_KEY,
@@ -47,6 +48,42 @@ async function judge(fixture: GateFixture, id = "unsealers", values: object = {}
   const { outcome, judgement, remedy } = report.rows.find(({ check }) => check.id === id)!;
   return { line: `${outcome} ${judgement.found}`, remedy, report };
 }
+
+describe("an unsealer that would miss a server", () => {
+  const outcome = async (fixture: GateFixture, stage: string) =>
+    (await judge(fixture, "unsealers", { stage })).line.split(" ")[0];
+  const FIRST = "http://openbao-0.openbao-internal:8200";
+  const paused = (address: string) => ({
+    [`${BATCH}/cronjobs/x`]: {
+      ...cron(running(UNSEAL, address)),
+      metadata: { annotations: { "openbao-raft-migration/paused": "me" } },
+    },
+  });
+
+  it("blocks stage land, but no earlier stage and no migration that has landed", async () => {
+    for (const address of [SERVICE, FIRST])
+      assert.equal(await outcome(withObjects(paused(address), raftFixtureAfter("verify")), "land"), "FAIL");
+    assert.equal(await outcome(withObjects(paused(FIRST), raftFixtureAfter("replicas")), "verify"), "WARN");
+    assert.equal(await outcome(withObjects(paused(FIRST), raftFixtureAfter("land")), "land"), "WARN");
+  });
+
+  it("only warns if it is a Job, if the user has suspended it, or if its address is not known", async () => {
+    const cases: Record<string, object>[] = [
+      { [`${BATCH}/jobs/x`]: { spec: job(running(UNSEAL)) } },
+      { [`${BATCH}/cronjobs/x`]: cron(running(UNSEAL)) },
+      paused("$SOMEWHERE"),
+    ];
+    for (const objects of cases)
+      assert.equal(await outcome(withObjects(objects, raftFixtureAfter("verify")), "land"), "WARN");
+  });
+
+  it("blocks the cutover if it is a sidecar, which cannot be changed until stage land", async () => {
+    const containers = [{ name: "openbao", image: "openbao/openbao:2.4.0" }, running(UNSEAL, FIRST)];
+    const withSidecar = (fixture: GateFixture) => fixture.patch(STATEFUL_SET, template({ containers }));
+    assert.equal(await outcome(withSidecar(standaloneFixture()), "cutover"), "FAIL");
+    assert.equal(await outcome(withSidecar(raftFixtureAfter("verify")), "land"), "WARN");
+  });
+});
 
 describe("the check unsealers", () => {
   const spec = job(running(UNSEAL));
@@ -297,10 +334,13 @@ describe("the check unsealers", () => {
     );
   });
 
-  it("does not reject a waiver of the former check plain-service-clients", async () => {
-    const waivers = [
-      { check: "plain-service-clients", reason: "Our clients repeat their requests", expires: "2026-12-01" },
-    ];
+  it("does not reject a waiver of a check that no longer exists", async () => {
+    const former = ["plain-service-clients", "cron-jobs", "key-file-restart", "pod-webhooks", "push-secrets"];
+    const waivers = former.map((check) => ({
+      check,
+      reason: "Our clients cope with it",
+      expires: "2026-12-01",
+    }));
     assert.deepEqual((await judge(standaloneFixture(), "unsealers", { waivers })).report.config, []);
   });
 });
