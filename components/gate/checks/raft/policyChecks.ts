@@ -87,25 +87,29 @@ export const policyChecks: readonly Check[] = [
   {
     id: "policies-per-pod",
     stage: "every",
-    hazard: { ids: ["F44", "F45", "F46"], loss: "the servers cannot reach each other, so no follower joins" },
+    hazard: {
+      ids: ["F44", "F45", "F46"],
+      loss: "no follower joins if a port is closed, and a follower that no policy selects is open to all traffic",
+    },
     severity: "block",
     waivable: true,
     followersOnly: true,
     examines:
-      "whether policies that select only some of the servers, for example by the pod's name, allow ports 8200 and 8201",
+      "whether policies that select only some of the servers, for example by the pod's name, close port 8200 or 8201, or leave a follower unrestricted",
     judge: withFollowersDue((state, config) => {
-      const expected = "ports 8200 and 8201 open between all servers";
+      const expected = "policies for all servers, with ports 8200 and 8201 open between them";
       return withPolicies(expected, (policies, subjects) => {
         const closed = closedPerPod(policies, subjects);
-        return closed.length > 0
-          ? fail(shortList(closed), expected)
+        const found = closed.length > 0 ? closed : unrestrictedFollowers(policies, subjects);
+        return found.length > 0
+          ? fail(shortList(found), expected)
           : pass("no policy closes a port for single servers", expected);
       })(state, config);
     }),
     remedy: (config, now) => [
       "Let the policy select all servers, by the labels of the StatefulSet's selector. Stage network then opens the ports between them.",
-      "If you know that the ports are open, waive this check:",
-      waive("policies-per-pod", "The ports are open between all servers", config, now),
+      "If you know that the ports are open, and the followers need no such policy, waive this check:",
+      waive("policies-per-pod", "The ports are open, and the followers need no policy", config, now),
     ],
   },
 ];
@@ -222,4 +226,19 @@ function describeDenials(policy: Policy, subjects: PolicySubjects, config: Migra
 
 function titles(policies: readonly Policy[]): string {
   return shortList(policies.map(({ kind, name }) => `${kind} ${name}`));
+}
+
+/** Describes the directions in which the first server is restricted, and a follower would not be. */
+function unrestrictedFollowers(
+  policies: readonly Policy[],
+  { servers: [first, ...followers] }: PolicySubjects,
+): string[] {
+  return DIRECTIONS.flatMap((direction) => {
+    const restricting = policies.filter((policy) => isolates(policy, first, direction));
+    const open = followers.filter((pod) => !policies.some((policy) => isolates(policy, pod, direction)));
+    const names = [...new Set(open.map(({ name }) => name))].join(" and ");
+    return restricting.length === 0 || open.length === 0
+      ? []
+      : [`${titles(restricting)} restricts the ${direction} of ${first.name}, but not of ${names}`];
+  });
 }

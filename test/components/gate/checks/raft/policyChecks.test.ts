@@ -191,11 +191,18 @@ describe("check server-egress (I10, F49)", () => {
 });
 
 describe("a policy that selects only some servers (F46)", () => {
-  it("passes the check policies-per-pod if it opens the Raft ports itself", async () => {
+  it("passes the check policies-per-pod only if it opens the Raft ports, and the followers are restricted, too", async () => {
     const ingress = [{ from: [{ podSelector: SERVERS }], ports: [{ port: "http" }, { port: 8201 }] }];
+    const judged = (...ordinals: number[]) =>
+      verdict(
+        withPolicies(...ordinals.map((n) => ({ podSelector: pod(n), ingress }))),
+        {},
+        "policies-per-pod",
+      );
+    assert.match(await judged(0, 1, 2), /^PASS/);
     assert.match(
-      await verdict(withPolicies({ podSelector: pod(0), ingress }), {}, "policies-per-pod"),
-      /^PASS/,
+      await judged(0),
+      /^FAIL.* restricts the ingress of openbao-0, but not of openbao-1 and openbao-2/,
     );
   });
 
