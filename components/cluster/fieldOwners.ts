@@ -13,8 +13,11 @@ export const OUR_MANAGERS = {
 /** The labels on every object that this program creates. */
 export const OUR_LABELS = { "app.kubernetes.io/managed-by": "openbao-raft-migration" } as const;
 
+/** Returns true if this program created the object, in this run or in another. */
 export function hasOurLabels(object: unknown): boolean {
-  return Object.entries(OUR_LABELS).every(([name, value]) => at(object, "metadata", "labels", name) === value);
+  return Object.entries(OUR_LABELS).every(
+    ([name, value]) => at(object, "metadata", "labels", name) === value,
+  );
 }
 
 /** One entry of `metadata.managedFields`, limited to the fields that this program reads. */

@@ -1,6 +1,7 @@
 // Removes the program's Jobs at the end of a step, including those of earlier runs. A finished pod that names a claim
 // blocks the deletion of that claim, and keeps Longhorn from mounting the volume again for the server's pod.
 // No step needs an earlier Job of a script: what it has done is recorded on the volume and in the journal.
+import { hasOurLabels } from "../cluster/fieldOwners";
 import type { V1Job } from "@kubernetes/client-node";
 import { nameOf } from "../cluster/fields";
 import { isEntryOf } from "../cluster/journal";
@@ -12,7 +13,7 @@ import { phaseOf } from "../run/phase";
 import type { StepContext } from "../run/step";
 import { removeIfFinished } from "./finishedJobs";
 import { keepFailedJobLog, readJobLog } from "./jobLog";
-import { hasCondition, hasEnded, isOwnJob } from "./nodeJob";
+import { hasCondition, hasEnded } from "./nodeJob";
 
 type Job = V1Job & KubeObject;
 
@@ -68,7 +69,7 @@ async function removeAll(ctx: StepContext, isRunOver: boolean): Promise<void> {
 
 /** A suspended Job has no pod. It is the template for a reseed. */
 function isLeft(job: Job): boolean {
-  return isOwnJob(job) && job.spec?.suspend !== true && job.metadata?.deletionTimestamp === undefined;
+  return hasOurLabels(job) && job.spec?.suspend !== true && job.metadata?.deletionTimestamp === undefined;
 }
 
 /** The Job's status follows the script's last line only after some seconds. */

@@ -296,11 +296,6 @@ export async function waitForJobEnd(
   );
 }
 
-/** Returns true if this program created the Job, in this run or in another. */
-export function isOwnJob({ metadata }: KubeObject): boolean {
-  return Object.entries(OUR_LABELS).every(([name, value]) => metadata?.labels?.[name] === value);
-}
-
 /**
  * Starts the Job, after removing an earlier Job of the same name. The caller removes it with removeOwnJob.
  */

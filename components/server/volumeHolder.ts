@@ -1,5 +1,6 @@
 // Keeps the server's volumes mounted on their node during an outage. The kubelet unmounts a volume as
 // soon as no pod uses it. That discards the cached entries, and lets Kubernetes detach the volume.
+import { hasOurLabels } from "../cluster/fieldOwners";
 import type { V1Job, V1Pod, V1StatefulSet } from "@kubernetes/client-node";
 import { setTimeout as delay } from "node:timers/promises";
 import { claimUse } from "../cluster/claimUse";
@@ -8,7 +9,7 @@ import { KubeError, removeIfExists, retryTransient } from "../cluster/kubeClient
 import type { KubeObject } from "../cluster/kubeObject";
 import { podsPath } from "../cluster/paths";
 import { clean } from "../text/text";
-import { buildJob, isOwnJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
+import { buildJob, removeJob, type JobSettings, type ServerVolume } from "../jobs/nodeJob";
 import { withImageUser } from "../jobs/podSecurity";
 import { probeResources } from "../jobs/start/podResources";
 import { ifForbidden } from "../release/ifForbidden";
@@ -101,7 +102,7 @@ async function followVolumes(ctx: StepContext, signal: AbortSignal): Promise<voi
   const claims = (await attachedVolumes(ctx, true)).map((one) => claimOf(ctx, one));
   // Other people's pods do not count, because they can use a shared volume on any node.
   const needsVolumes = (pod: Pod): boolean =>
-    (nameOf(pod) === `${ctx.input.release}-0` || isOwnJob(pod)) &&
+    (nameOf(pod) === `${ctx.input.release}-0` || hasOurLabels(pod)) &&
     Boolean(pod.spec?.nodeName) &&
     !/Succeeded|Failed/.test(pod.status?.phase ?? "") &&
     claims.some((one) => claimUse(pod.spec, one));

@@ -1,9 +1,10 @@
+import { hasOurLabels } from "../../cluster/fieldOwners";
 import type { V1Job } from "@kubernetes/client-node";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { deliveryOf } from "../deliveryOf";
 import { readRelease, releasePath } from "../releaseReader";
 import { isReconciling, describeReadyCondition, runSeconds, type Kustomization } from "../flux/fluxObjects";
-import { isOwnJob, removeOwnJob } from "../../jobs/nodeJob";
+import { removeOwnJob } from "../../jobs/nodeJob";
 import {
   isMarked,
   isOwner,
@@ -63,7 +64,7 @@ export async function waitUntilIdle(ctx: StepContext): Promise<Facts<"pause" | "
     const name = job.metadata?.name ?? "";
     // This run owns the Lease, so the Job belongs to a run that died. Do not wait for it: it could run for
     // another hour while the server is down (hazard F17).
-    if (isOwnJob(job)) {
+    if (hasOurLabels(job)) {
       await removeOwnJob(ctx, name);
       continue;
     }

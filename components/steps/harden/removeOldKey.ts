@@ -3,7 +3,7 @@
 // With auto-unseal, the old key is now the recovery key.
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { OUR_LABELS } from "../../cluster/fieldOwners";
+import { hasOurLabels } from "../../cluster/fieldOwners";
 import { labelsAt, listAt, nameOf } from "../../cluster/fields";
 import { replacePrivateFile } from "../../local/privateFile";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -80,9 +80,7 @@ async function listSecretsWithKey({ kube, input }: StepContext): Promise<SecretW
   const holders = withKey.filter((one) => nameOf(one) === name || nameOf(one).startsWith(`${name}-kept-`));
   // Earlier releases left the fallback Secret of a reseed behind. It must not make their finished step act again.
   if (holders.length === 0) return [];
-  const isFallback = (one: SecretWithKey) =>
-    nameOf(one).startsWith(`${name}-init-`) &&
-    Object.entries(OUR_LABELS).every(([label, value]) => one.metadata?.labels?.[label] === value);
+  const isFallback = (one: SecretWithKey) => nameOf(one).startsWith(`${name}-init-`) && hasOurLabels(one);
   return [...withKey.filter(isFallback), ...holders];
 }
 
