@@ -50,7 +50,10 @@ async function excludeFromBackups({ kube, input, log }: StepContext): Promise<vo
     (one) => nameOf(one) !== keySecret.name,
   );
   if (secrets.length === 0) return;
-  const isCopy = (secret: SecretObject): boolean => nameOf(secret).startsWith(`${keySecret.name}-`);
+  const isCopy = (secret: SecretObject): boolean =>
+    ["kept-", "init-", "before-reseed"].some((kind) =>
+      nameOf(secret).startsWith(`${keySecret.name}-${kind}`),
+    );
   const inherited = backupExclusionsOf((await kube.find(secretsPath(namespace, keySecret.name))) ?? {});
   for (const secret of secrets) {
     const { labels, annotations } = isCopy(secret) ? inherited : {};
