@@ -1,9 +1,10 @@
 import { ONLY_FOR_MIGRATED_SERVERS } from "../chart/modes";
 import { deliveryOf } from "../release/deliveryOf";
-import { amount, clean } from "../text/text";
+import { amount } from "../text/text";
 import { describeSharing, type SharedFile } from "./sharedFiles";
 import type { ReleaseName } from "../release/release";
 import { lastDone, type JournalEntry } from "../cluster/journal";
+import { markdownCode, markdownText } from "../text/markdown";
 
 /** The input for the text of the pull request. */
 export interface PullRequest {
@@ -30,21 +31,21 @@ export function pullRequestText(request: PullRequest): string {
   const { release, namespace, branch, replicas, themes, files } = request;
   const { why, merge } = deliveryOf(request).pullRequest;
   return [
-    `# Run OpenBao \`${namespace}/${release}\` on Raft with ${amount(replicas, "node")}`,
+    `# Run OpenBao ${markdownCode(`${namespace}/${release}`)} on Raft with ${amount(replicas, "node")}`,
     "",
     ...otherReadersSection(request.shared ?? []),
     ...why,
     "",
     "## Changes",
     "",
-    ...themes.map((theme) => `- ${theme}`),
+    ...themes.map((theme) => `- ${markdownText(theme)}`),
     "",
-    ...files.map((file) => `- \`${file}\``),
+    ...files.map((file) => `- ${markdownCode(file)}`),
     "",
     ...verifiedSection(request.journal),
     "## Merging",
     "",
-    ...merge(branch),
+    ...merge(markdownCode(branch)),
     "",
     `${ONLY_FOR_MIGRATED_SERVERS} This program cannot see who reads these files from another repository or a pipeline.`,
     "",
@@ -57,14 +58,13 @@ export function pullRequestText(request: PullRequest): string {
 
 function otherReadersSection(shared: readonly SharedFile[] | "unknown"): string[] {
   if (shared.length === 0) return [];
-  const asCode = (text: string): string => `\`${clean(text, 1024).replaceAll("`", "'")}\``;
   return [
     ...(shared === "unknown"
       ? ["**The search for other clusters that read these files has failed.**"]
       : [
           "**This changes other clusters, too.**",
           "",
-          ...describeSharing(shared, asCode).map((line) => `- ${line}.`),
+          ...describeSharing(shared, markdownCode).map((line) => `- ${line}.`),
         ]),
     "",
     "Merge it only if each other reader is disposable or has been migrated.",

@@ -1,6 +1,6 @@
-import { stringify } from "yaml";
 import { refusal } from "../run/landRefusal";
 import { plain, yamlFile } from "./yamlFile";
+import { toYaml } from "../text/toYaml";
 
 /** A document that a YAML file must contain. `object` is its desired content. */
 export interface WantedDocument {
@@ -31,7 +31,7 @@ export function putDocument(source: string, file: string, wanted: WantedDocument
   const old = matches[0];
   if (old !== undefined && wanted.isUpToDate(old.found)) return source;
   const end = source.includes("\r\n") ? "\r\n" : "\n";
-  const text = stringify(wanted.object, { lineWidth: 0 }).replace(/\n/g, end);
+  const text = toYaml(wanted.object).replace(/\n/g, end);
   const place = old?.document.contents?.range;
   if (place)
     return source.slice(0, place[0]) + text.trimEnd() + end + source.slice(place[1]).replace(/^\r?\n/, "");

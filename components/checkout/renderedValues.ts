@@ -1,4 +1,4 @@
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
 import { GO_YAML } from "../release/values/goYaml";
 import { isSubstituted, readReleaseDocument, substituted, type DescribedRelease } from "./releaseDocument";
 import { readPatch } from "./patchEdit";
@@ -7,6 +7,7 @@ import { requireText, type Texts } from "./texts";
 import { merged } from "../release/values/mergeValues";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 import type { ClusterVariables } from "../release/landing";
+import { toYaml } from "../text/toYaml";
 
 /** The files in the checkout that determine the release's Helm values. */
 export interface ReleaseFiles extends DescribedRelease, ClusterVariables {
@@ -82,7 +83,7 @@ export function renderValues(
   const { object, values: own } = readReleaseDocument(source, files.helmRelease, known);
   const values = merged(own, patch);
   if (files.plainValues === true || !isSubstituted(object)) return values;
-  const written = stringify(values, { ...GO_YAML, lineWidth: 0, aliasDuplicateObjects: false });
+  const written = toYaml(values);
   return parse(substituted(written, known), GO_YAML) as Record<string, unknown>;
 }
 

@@ -1,7 +1,7 @@
-import { isCollection, isPair, isScalar, stringify, type Node, type YAMLMap, type YAMLSeq } from "yaml";
-import { GO_YAML } from "../release/values/goYaml";
+import { isCollection, isPair, isScalar, type Node, type YAMLMap, type YAMLSeq } from "yaml";
 import { start } from "./yamlFile";
 import { newline } from "./yamlSource";
+import { toYaml } from "../text/toYaml";
 
 export type Collection = YAMLMap | YAMLSeq;
 
@@ -21,7 +21,7 @@ export function startDocument(text: string, empty: Node | null | undefined, entr
 export function addEntry(text: string, parent: Collection, entry: unknown): string {
   const end = Math.max(...parent.items.map(endOf));
   if (parent.flow === true) {
-    const inner = stringify(entry, { ...GO_YAML, collectionStyle: "flow", lineWidth: 0 }).trim();
+    const inner = toYaml(entry, { collectionStyle: "flow" }).trim();
     return `${text.slice(0, end)}, ${inner.slice(1, -1).trim()}${text.slice(end)}`;
   }
   const column = columnOf(text, parent);
@@ -54,8 +54,8 @@ export function replaceValue(text: string, old: Node, value: unknown, column: nu
  */
 function serializeEntry(text: string, entry: unknown, column: number): string {
   const step = FIRST_STEP.exec(text)?.[2]?.length ?? 2;
-  const style = { indent: step, lineWidth: 0, blockQuote: "literal", verifyAliasOrder: false } as const;
-  const lines = stringify(entry, { ...GO_YAML, ...style })
+  const style = { indent: step, blockQuote: "literal", verifyAliasOrder: false } as const;
+  const lines = toYaml(entry, style)
     // For a block string that begins with a space, the package always writes the indentation indicator 2,
     // whatever indentation it uses. Correct the indicator.
     .replace(/^(.*: \|)2/m, `$1${step}`)

@@ -65,6 +65,7 @@ export interface DeliveryFacts {
   /** Parts of the pull request's text, in Markdown. */
   readonly pullRequest: {
     readonly why: readonly string[];
+    /** @param branch the name of the branch, in Markdown */
     readonly merge: (branch: string) => readonly string[];
   };
 

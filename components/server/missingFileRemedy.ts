@@ -3,7 +3,6 @@
 import type { V1Container, V1StatefulSet } from "@kubernetes/client-node";
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { stringify } from "yaml";
 import { helmValues, keepRest, VALUES } from "../chart/values";
 import { serverContainer } from "../cluster/serverContainer";
 import { kubectl } from "../config/commands";
@@ -11,6 +10,7 @@ import { snippetOf, type RemedyPart } from "../config/remedy";
 import { placeOf } from "../jobs/pathPlace";
 import { deliveryInfo } from "../release/deliveryInfo";
 import { ownValues, type ReleaseName } from "../release/release";
+import { toYaml } from "../text/toYaml";
 
 /** A file that a new pod lacks. */
 export interface MissingFile {
@@ -73,7 +73,7 @@ export function valuesForFiles(
     ...new Set(files.flatMap((file) => preparation(set, `${release.release}-0`, file))),
     "Add these Helm values:",
     // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
-    snippetOf(stringify(values, { version: "1.1", lineWidth: 0, aliasDuplicateObjects: false })),
+    snippetOf(toYaml(values)),
     keepRest(...lists.map(([name]) => name)),
     ...(restartsAtOnce
       ? [`Also set ${VALUES.updateStrategyType} to OnDelete, so that the change does not restart the server.`]

@@ -1,10 +1,10 @@
 // Renders the stack's config file that `init` writes. Each detected key gets a comment that explains it.
-import { stringify } from "yaml";
 import { docsPath } from "../../config/commands";
 import { configKey, type Stage } from "../../config/configSchema";
 import { unsealMethodOf, type UnsealMethod } from "../../openbao/keys/unsealMethod";
 import type { Discovered } from "./discover";
 import { deliveryOf } from "../../release/deliveryOf";
+import { toYaml } from "../../text/toYaml";
 
 /** The files that a stack writes in the project's folder. Git ignores them all. */
 export interface OutputFiles {
@@ -205,22 +205,12 @@ export function valuesFileEntry({ delivery }: Discovered, files: OutputFiles): s
     : [];
 }
 
-/** Pulumi's parser takes these characters for line breaks, but the library `yaml` writes them unescaped. */
-const ODD_BREAKS = /[\u0085\u2028\u2029]/g;
-
 /**
  * Renders one config key as YAML lines, below its comment.
  * @param isSet if false, the key is commented out, for the user to fill in
  */
 export function entry(comment: string, key: string, value: unknown, isSet = true): string[] {
-  // Pulumi reads YAML 1.1, where a name such as "no" or "010" needs quotes.
-  const options = { version: "1.1", lineWidth: 0 } as const;
-  const hasOddBreak = JSON.stringify(value).search(ODD_BREAKS) >= 0;
-  const lines = stringify(
-    { [configKey(key)]: value },
-    { ...options, ...(hasOddBreak && { defaultStringType: "QUOTE_DOUBLE" }) },
-  )
-    .replace(ODD_BREAKS, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
+  const lines = toYaml({ [configKey(key)]: value })
     .trimEnd()
     .split("\n");
   return [`  # ${comment}`, ...lines.map((line) => `  ${isSet ? "" : "# "}${line}`)];

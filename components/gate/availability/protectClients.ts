@@ -1,5 +1,4 @@
 // The change of the Helm values that keeps clients away from servers that cannot answer.
-import { stringify } from "yaml";
 import { pathRejectingSealed } from "../../cluster/readinessProbe";
 import type { StatefulSetView } from "../../cluster/readWorkload";
 import { docsPath, own } from "../../config/commands";
@@ -14,6 +13,7 @@ import { valueOr } from "../read/observed";
 import { neededServices, servicesOfUnsealers, type UnsealerFacts } from "../derived/unsealers";
 import type { ClientService } from "./clientServices";
 import { helmValues, VALUES } from "../../chart/values";
+import { toYaml } from "../../text/toYaml";
 
 /**
  * Returns the remedy for unprotected Services. It names no value while the change would cut an unsealer off.
@@ -44,7 +44,7 @@ export function protectClients(
   const nesting = readsValues ? "" : " (below the chart's name, if it is a dependency of your own chart)";
   return [
     `If anything unseals OpenBao through a Service, first let it address each pod (${docsPath("unsealers.md")}). Then set these Helm values${nesting}, and keep all others${hasLanded ? ", including those of the migration" : ""}:`,
-    snippetOf(stringify(values, { lineWidth: 0 })),
+    snippetOf(toYaml(values)),
     // The chart renders no TCP probe, and its only exec probe rejects a sealed server.
     ...(probe !== undefined && (set?.readiness === "tcp" || set?.readiness === "exec")
       ? ["Also remove the patch that replaces the chart's readiness probe."]

@@ -5,8 +5,8 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { clean } from "../../text/text";
 import type { ReleaseName } from "../release";
 import { snippetOf, type Remedy } from "../../config/remedy";
-import { stringify } from "yaml";
 import { COMPARE_OPTIONS, mayDiffOnServer, usersCompareOptions } from "./compareOptions";
+import { toYaml } from "../../text/toYaml";
 
 export const ARGO = "/apis/argoproj.io/v1alpha1";
 export const APPLICATIONS = `${ARGO}/applications`;
@@ -236,6 +236,6 @@ function covers(rule: unknown, application: KubeObject, field: RegExp): boolean 
 function addToManifest(owner: string, spec: object): Remedy {
   return [
     `Add this to the manifest that defines ${owner}, and keep the entries that it already has:`,
-    snippetOf(stringify({ spec })),
+    snippetOf(toYaml({ spec })),
   ];
 }

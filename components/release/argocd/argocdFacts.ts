@@ -37,7 +37,7 @@ export const argocdFacts: DeliveryFacts = {
       "cluster, so that Argo CD reports the Application as Synced again.",
     ],
     merge: (branch) => [
-      `Merge branch \`${branch}\`, and run stage land again. It switches the Application's automatic sync on again. Do not sync`,
+      `Merge branch ${branch}, and run stage land again. It switches the Application's automatic sync on again. Do not sync`,
       "the Application before the merge, because Git still asks for the old file storage.",
     ],
   },

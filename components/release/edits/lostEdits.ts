@@ -1,6 +1,5 @@
 // Decides which edits stop a run, and tells the user how to keep them or give them up.
 import { createHash } from "node:crypto";
-import { stringify } from "yaml";
 import { listAt, numberAt, textAt } from "../../cluster/fields";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -20,6 +19,7 @@ import { howToUndo } from "./undoEdit";
 import { isBeyondValues, isServerImage, keepingValues } from "./keepingValues";
 import { CONFIG_KEY, configMapName } from "../../chart/objects";
 import { helmValues, VALUES } from "../../chart/values";
+import { toYaml } from "../../text/toYaml";
 
 /** The release whose objects are compared. */
 export interface EditedRelease {
@@ -157,7 +157,7 @@ function howToKeep(
   const parts: RemedyPart[] = [];
   if (known.length > 0) {
     // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
-    const { snippet } = snippetOf(stringify(values, { version: "1.1", lineWidth: 0 }));
+    const { snippet } = snippetOf(toYaml(values));
     const where =
       delivery.readsValues || name.helmRelease?.dependency !== undefined
         ? ""

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from "node:util";
-import { stringify } from "yaml";
 import { pauseSync, resumedSync, resumeSync, untilSynced } from "../argocd/argoSync";
 import type { Delivery } from "../delivery";
 import { externalFacts } from "./externalFacts";
@@ -24,6 +23,7 @@ import { takenOverBy } from "../edits/otherAppliers";
 import type { HelmRevision } from "../record/helmRecord";
 import { STANDALONE_VALUES } from "../../chart/modes";
 import { configMapName } from "../../chart/objects";
+import { toYaml } from "../../text/toYaml";
 
 /**
  * The delivery for a chart that is deployed by a tool that this program does not control. The user gives that
@@ -92,7 +92,7 @@ export const externalDelivery: Delivery = {
     const path = layerPath(input.namespace, "raft");
     if (haRaftConfig(values) === undefined || isDeepStrictEqual(layerOf(await kube.get(path)), values))
       return;
-    await kube.mergePatch(path, { data: { [LAYER_KEY]: stringify(values) } });
+    await kube.mergePatch(path, { data: { [LAYER_KEY]: toYaml(values) } });
   },
   removeRaftObjects: removeStrayObjects,
   changeValues: () => Promise.resolve(),

@@ -1,14 +1,13 @@
 // The Helm values that this program sets during the pause in place of the chart's defaults: the server's config for file
 // storage, and its image tag. An annotation beside those of the pause names them, because the user's values lack them.
-import { stringify } from "yaml";
 import { helmValues, valueIn, VALUES, type HelmValues } from "../../chart/values";
 import { snippetOf, type RemedyPart } from "../../config/remedy";
 import type { ServerConfig } from "../../openbao/config/configBlocks";
 import { isSameConfig } from "../../openbao/config/sameConfig";
 import { containsCredential } from "../../openbao/config/targetValues";
 import { ownValues, type Release, type ReleaseName } from "../release";
-import { GO_YAML } from "../values/goYaml";
 import { Refused, type StepContext } from "../../run/step";
+import { toYaml } from "../../text/toYaml";
 
 export const PINS_ANNOTATION = "openbao-raft-migration/pinned-values";
 
@@ -61,7 +60,7 @@ export function showPins(name: ReleaseName, pins: Pins): RemedyPart[] {
   const { [VALUES.standaloneConfig]: config, ...others } = knownPins(pins);
   const isShown = config !== undefined && !containsCredential(config);
   const shown = { ...others, ...(isShown && { [VALUES.standaloneConfig]: withoutComments(config) }) };
-  const text = stringify(ownValues(name, helmValues(shown)), { ...GO_YAML, lineWidth: 0 });
+  const text = toYaml(ownValues(name, helmValues(shown)));
   return [
     ...(hasPins(shown) ? [snippetOf(text)] : []),
     ...(VALUES.standaloneConfig in pins && !isShown

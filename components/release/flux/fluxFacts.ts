@@ -72,7 +72,7 @@ export const fluxFacts: DeliveryFacts = {
       "makes Git match the cluster, so that Flux restarts nothing when it runs again.",
     ],
     merge: (branch) => [
-      `Merge branch \`${branch}\`, then repeat stage \`land\`. It waits until Flux has the merge, and resumes Flux. Until`,
+      `Merge branch ${branch}, then repeat stage \`land\`. It waits until Flux has the merge, and resumes Flux. Until`,
       "then Git still asks for the old file storage, so Flux stays paused.",
     ],
   },

@@ -51,7 +51,7 @@ export const helmFacts: DeliveryFacts = {
       "cluster, so that the next Helm upgrade with these values changes nothing.",
     ],
     merge: (branch) => [
-      `Merge branch \`${branch}\` before anybody upgrades the release with values from Git. Until then Git still asks for the`,
+      `Merge branch ${branch} before anybody upgrades the release with values from Git. Until then Git still asks for the`,
       "old file storage.",
     ],
   },

@@ -1,7 +1,9 @@
+import { escapeForGo } from "../../text/toYaml";
+
 /**
  * Returns values as the text of a file that Helm reads. JSON is valid YAML, and leaves no doubt about a value's type.
  * The final line break matters: without it, Helm 4.0 to 4.2 drop a last line whose length is a multiple of 4,096 bytes.
  */
 export function helmText(values: unknown): string {
-  return `${JSON.stringify(values)}\n`;
+  return `${escapeForGo(JSON.stringify(values))}\n`;
 }

@@ -1,6 +1,6 @@
 // Without an object that Pulumi can patch, the Helm values that the migration sets are stored in layers: two
 // ConfigMaps that Pulumi creates, and the overlay that steps write into the pause Secret.
-import { parse, stringify } from "yaml";
+import { parse } from "yaml";
 import { removeIfExists, type KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
 import { record } from "../../openbao/openBaoStatus";
@@ -8,6 +8,7 @@ import { wantsRaft, type ReleaseName } from "../release";
 import { merged, mergedChanges } from "./mergeValues";
 import { pauseSecretPath } from "../pause/pauseSecret";
 import type { StepContext } from "../../run/step";
+import { toYaml } from "../../text/toYaml";
 
 /**
  * Pulumi stores each layer of Helm values in a ConfigMap, so that the user can read it in the preview. This
@@ -75,7 +76,7 @@ export async function patchOverlay(ctx: StepContext, changes: Record<string, unk
 
 /** Replaces the overlay with these Helm values. */
 export async function writeOverlay({ kube, input }: StepContext, overlay: object): Promise<void> {
-  const data = { [LAYER_KEY]: Buffer.from(stringify(overlay)).toString("base64") };
+  const data = { [LAYER_KEY]: Buffer.from(toYaml(overlay)).toString("base64") };
   await kube.mergePatch(pauseSecretPath(input.namespace), { data });
 }
 

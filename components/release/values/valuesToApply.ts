@@ -1,4 +1,3 @@
-import { stringify } from "yaml";
 import type { EveryStep } from "../../cluster/stepFacts";
 import type { KubeReader } from "../../cluster/kubeClient";
 import type { KubeObject } from "../../cluster/kubeObject";
@@ -20,6 +19,7 @@ import { kubectl } from "../../config/commands";
 import { LAYER_KEY, layerOf, layerPath, LAYERS } from "./layers";
 import { ifForbidden } from "../ifForbidden";
 import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
+import { toYaml } from "../../text/toYaml";
 
 /** For each tool that `detectDeploymentTool` can name, the place where the user has to enter the Helm values. */
 const PLACES: readonly (readonly [tool: RegExp, place: string])[] = [
@@ -99,13 +99,13 @@ async function findWrapper(
   return dependency === undefined ? undefined : { dependency, isCertain: true };
 }
 
-function toYaml(values: object, wrapper: Wrapper | undefined): string {
-  return stringify(wrapper === undefined ? values : { [wrapper.dependency]: values }, { lineWidth: 0 });
+function valuesText(values: object, wrapper: Wrapper | undefined): string {
+  return toYaml(wrapper === undefined ? values : { [wrapper.dependency]: values });
 }
 
 function shownValues(values: object, wrapper: Wrapper | undefined): RemedyPart[] {
   const config = haRaftConfig(values);
-  if (config === undefined || !containsCredential(config)) return [snippetOf(toYaml(values, wrapper))];
+  if (config === undefined || !containsCredential(config)) return [snippetOf(valuesText(values, wrapper))];
   const key = LAYER_KEY.replace(".", "\\.");
   return [
     "The values contain a credential, so they are not shown here. This command prints them:",
@@ -125,7 +125,7 @@ async function writtenValues(
   wrapper: Wrapper | undefined,
 ): Promise<RemedyPart[]> {
   const all = merged(layerOf(await kube.find(layerPath(input.namespace, "raft"))), { ...values });
-  const warnings = writeValuesFile(valuesFile, toYaml(all, wrapper));
+  const warnings = writeValuesFile(valuesFile, valuesText(all, wrapper));
   return [
     `All values that the migration needs so far are in the file "${valuesFile}".`,
     ...warnings.map(snippetOf),

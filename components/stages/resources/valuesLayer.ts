@@ -1,9 +1,9 @@
 import * as k8s from "@pulumi/kubernetes";
 import * as pulumi from "@pulumi/pulumi";
-import { stringify } from "yaml";
 import { deliveryOf } from "../../release/deliveryOf";
 import type { ReleaseName } from "../../release/release";
 import { LAYER_KEY, LAYERS } from "../../release/values/layers";
+import { toYaml } from "../../text/toYaml";
 
 export interface ValuesLayer extends ReleaseName {
   /**
@@ -30,7 +30,8 @@ export function valuesLayer(
   const { namespace, values } = args;
   const patched = deliveryOf(args).patched?.(args);
   if (patched === undefined) {
-    const text = pulumi.output(values).apply((layer) => stringify(layer));
+    // With another line width, Pulumi would replace the ConfigMap of a migration that is under way.
+    const text = pulumi.output(values).apply((layer) => toYaml(layer, { lineWidth: 80 }));
     const metadata = { name: LAYERS[args.layer], namespace, annotations };
     return new k8s.core.v1.ConfigMap(name, { metadata, data: { [LAYER_KEY]: text } }, opts);
   }

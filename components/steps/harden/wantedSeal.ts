@@ -7,6 +7,7 @@ import { ServerConfigError } from "../../openbao/config/hclTokens";
 import { sealStanza } from "../../openbao/config/sealStanza";
 import { Refused, type StepContext } from "../../run/step";
 import type { MigrationConfig } from "../../config/configSchema";
+import { GO_YAML } from "../../release/values/goYaml";
 
 /**
  * Returns the changes to the Helm values that stage harden makes for the configured seal or key shares.
@@ -42,7 +43,7 @@ function valuesIn(file: string): Record<string, unknown> {
   const text = read("values", file);
   let values: unknown;
   try {
-    values = parse(text);
+    values = parse(text, GO_YAML);
   } catch {
     // The parser's error is discarded, because its message quotes the file's text.
   }

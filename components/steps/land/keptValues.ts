@@ -1,4 +1,3 @@
-import { stringify } from "yaml";
 import { haRaftConfig, containsCredential } from "../../openbao/config/targetValues";
 import { appliedValues } from "../../release/record/appliedByHelm";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -12,6 +11,7 @@ import { merged } from "../../release/values/mergeValues";
 import { ownedValues } from "../../release/values/serviceValues";
 import { helmValues, VALUES } from "../../chart/values";
 import { ONLY_FOR_MIGRATED_SERVERS } from "../../chart/modes";
+import { toYaml } from "../../text/toYaml";
 
 const HIDDEN = `# ${VALUES.raftConfig} is left out, because it contains a credential. Set "openbao-migration:valuesFile" to have it written to a file`;
 
@@ -34,10 +34,9 @@ export async function showValuesToKeep(ctx: StepContext<"valuesFile">): Promise<
     override === undefined ? ctx.input.helmRelease : { dependency: override.valuePaths[0]?.[0] };
   const { keepValues } = delivery.advice;
   const { valuesFile } = ctx.input;
-  const toYaml = (some: object) =>
-    stringify(ownValues({ ...ctx.input, helmRelease }, some), { lineWidth: 0 });
+  const valuesText = (some: object) => toYaml(ownValues({ ...ctx.input, helmRelease }, some));
   if (valuesFile !== undefined) {
-    for (const warning of writeValuesFile(valuesFile, toYaml(values))) ctx.log(warning);
+    for (const warning of writeValuesFile(valuesFile, valuesText(values))) ctx.log(warning);
     ctx.log(`${keepValues}: they are in the file "${valuesFile}". ${ONLY_FOR_MIGRATED_SERVERS}`);
     return { values: "written" };
   }
@@ -45,7 +44,7 @@ export async function showValuesToKeep(ctx: StepContext<"valuesFile">): Promise<
   const secret = config !== undefined && containsCredential(config);
   const shown = secret ? merged(values, helmValues({ [VALUES.raftConfig]: null })) : values;
   const comments = [`# ${ONLY_FOR_MIGRATED_SERVERS}`, ...(secret ? [HIDDEN] : [])];
-  ctx.log(`${keepValues}:`, [snippetOf([...comments, toYaml(shown)].join("\n"))]);
+  ctx.log(`${keepValues}:`, [snippetOf([...comments, valuesText(shown)].join("\n"))]);
   return { values: "shown" };
 }
 

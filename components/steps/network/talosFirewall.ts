@@ -5,7 +5,6 @@
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { stringify } from "yaml";
 import { record } from "../../openbao/openBaoStatus";
 import { networkRule } from "../../checkout/talosRule";
 import { factsWhileDown } from "../../server/stoppedServer";
@@ -13,6 +12,7 @@ import type { Facts, Step, StepContext, Observation } from "../../run/step";
 import { readFirewall, patchNode, TalosctlError, type Firewall } from "./talosctl";
 import { readServerState } from "../../server/serverState";
 import { until } from "../../run/until";
+import { toYaml } from "../../text/toYaml";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -103,7 +103,7 @@ async function withPatch<T>(nodeSubnets: readonly string[], use: (file: string) 
   const folder = await mkdtemp(join(tmpdir(), "openbao-talos-"));
   try {
     const file = join(folder, "rule.yaml");
-    await writeFile(file, stringify(networkRule(nodeSubnets)), { mode: 0o600 });
+    await writeFile(file, toYaml(networkRule(nodeSubnets)), { mode: 0o600 });
     return await use(file);
   } finally {
     await rm(folder, { recursive: true, force: true });

@@ -37,8 +37,25 @@ describe("the text for the pull request", () => {
       { key: "helmRelease", file: "base.yaml", others, isOwnUnknown: false },
     ]).split("\n");
     assert.equal(lines[2], "**This changes other clusters, too.**");
-    assert.match(lines[4]!, /^- `base\.yaml` is also read by `the overlay 'x' <b>[^`]*prod`\.$/);
+    assert.match(lines[4]!, /^- `base\.yaml` is also read by ``the overlay `x` <b>\?# prod``\.$/);
     assert.doesNotMatch(text(), /changes other clusters/);
+  });
+
+  it("keeps backticks and other Markdown in a branch, a path and a subject as text", () => {
+    const names = { branch: "a`b", files: ["`x``.yaml"], themes: ["let *all* [in](here) <b>"] };
+    const body = pullRequestText({
+      release: "openbao",
+      namespace: "vault",
+      replicas: 3,
+      journal: [],
+      ...names,
+    });
+    for (const part of [
+      "branch ``a`b``,",
+      "- ``` `x``.yaml ```\n",
+      "- let \\*all\\* \\[in\\](here) \\<b\\>\n",
+    ])
+      assert.ok(body.includes(part), part);
   });
 
   it("says so if the search for other clusters that read the files has failed", () => {

@@ -1,5 +1,4 @@
 // Says that no monitor will scrape a sealed server, and derives the monitor that does from the user's own.
-import { stringify } from "yaml";
 import { headlessService } from "../../../chart/objects";
 import { listAt } from "../../../cluster/fields";
 import { docsPath } from "../../../config/commands";
@@ -7,6 +6,7 @@ import type { MigrationConfig } from "../../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { endpointsKey, type MonitorView } from "../../read/monitoring/monitorView";
 import type { MonitoringView } from "../../read/monitoring/readMonitoring";
+import { toYaml } from "../../../text/toYaml";
 
 export const MONITORING_PAGE = "day-after.md#monitoring";
 const SWITCH = "serverTelemetry.serviceMonitor.enabled";
@@ -32,7 +32,7 @@ export function unscrapedServers(
     found: `on Raft, ${kind} ${place}${name} scrapes only ${monitor.isOfChart ? "the active server" : "some of the servers"}, so no alert fires for ${monitor.isOfChart ? "a" : "every"} sealed server`,
     fix: [
       "Add this copy of it to your manifests, or apply it with kubectl. It selects every server, and you can add it at any time:",
-      snippetOf(stringify(copyForAll(monitor, usesToken), { version: "1.1", lineWidth: 0 })),
+      snippetOf(toYaml(copyForAll(monitor, usesToken))),
       usesToken
         ? `With a token, a sealed server refuses the scrape, and a standby answers with the active server's metrics. So the copy keeps only one metric, and your alert for a sealed server must be up{job="${job}"} == 0. Keep the original for the other metrics.`
         : `Its metrics have the label job="${job}". After stage land, and once Prometheus shows the new targets, ${monitor.isOfChart ? `turn the original off (Helm value ${SWITCH})` : "remove the original"}, or a server is counted twice.`,

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { stringify } from "yaml";
 import type { Policy } from "../../../cluster/networkPolicies";
 import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
 import { kubectl } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../../config/remedy";
+import { toYaml } from "../../../text/toYaml";
 
 /** Returns how to give the policy openbao-raft another name, without a moment in which its pods lack it. */
 export function renamePolicy(
@@ -21,7 +21,7 @@ export function renamePolicy(
   };
   return [
     `${why}, so give the policy another name. If Git or a chart has the policy, rename it there. Otherwise apply this copy:`,
-    snippetOf(stringify({ spec, ...rest }, { sortMapEntries: true })),
+    snippetOf(toYaml({ spec, ...rest }, { sortMapEntries: true })),
     "Only when the policy exists under its new name, delete the old one:",
     kubectl(["delete", kind.toLowerCase(), POLICY_NAME, "--ignore-not-found"]),
   ];

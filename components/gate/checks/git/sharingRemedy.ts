@@ -1,6 +1,5 @@
 // Shows how to give each shared file a counterpart that only this cluster reads.
 import { posix } from "node:path";
-import { stringify } from "yaml";
 import type { FileKey, SharedFile } from "../../../checkout/sharedFiles";
 import { docsPath, kubectl, removeConfig, setConfig } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
@@ -9,6 +8,7 @@ import { deliveryOf } from "../../../release/deliveryOf";
 import { clean } from "../../../text/text";
 import type { SharingView } from "../../read/readSharing";
 import { waive } from "../../waivers";
+import { toYaml } from "../../../text/toYaml";
 
 export const SHARED_FILES_CHECK = "shared-files";
 
@@ -77,7 +77,7 @@ const ownValuesFile: OwnPlace = (_, { view, config }) => {
   const path = "the path of the new file in your checkout";
   if (deliveryOf(config).override === undefined)
     return [
-      `${create} From now on, pass it to every Helm upgrade of this cluster, after ${clean(config.git?.values ?? "")}.`,
+      `${create} From now on, pass it to every Helm upgrade of this cluster, after ${clean(config.git?.values ?? "")} and all other values.`,
       ...askToSet("git.patch", path),
     ];
   return [`${create} ${listInApplication(view)}`, ...askToSet("git.values", path)];
@@ -103,7 +103,7 @@ const copyAsPatch: OwnPlace = ({ key, file, ownOverlay }) => {
   const copy = posix.join(posix.dirname(ownOverlay), name);
   return [
     `Copy ${clean(file)} to ${clean(copy)}, and add this entry to the list patches in ${clean(ownOverlay)}:`,
-    snippetOf(stringify([{ path: clean(name) }])),
+    snippetOf(toYaml([{ path: clean(name) }])),
     `${COPY_OVERRIDES} Merge the copy, pull it into your checkout, and name it:`,
     setConfig({ [`git.${key}`]: copy }),
   ];

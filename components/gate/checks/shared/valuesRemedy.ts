@@ -1,6 +1,5 @@
 // The parts of a remedy that changes Helm values. Such a remedy must change only what it names, but Helm merges
 // only maps, and the chart drops a default security context as soon as one of its fields is set.
-import { stringify } from "yaml";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { deliveryOf } from "../../../release/deliveryOf";
@@ -9,6 +8,7 @@ import { merged } from "../../../release/values/mergeValues";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { helmValues, VALUES } from "../../../chart/values";
+import { toYaml } from "../../../text/toYaml";
 
 /** YAML by the dotted path of a Helm value: either the rest of the key's line, or the lines below the key. */
 export type ValuesYaml = Readonly<Record<string, string | readonly string[]>>;
@@ -42,7 +42,7 @@ export function wholeSecurityContext(
   if (present === undefined) return [`${why} repeat every field that the StatefulSet has now.`];
   const securityContext = { ...present, [part]: merged(present[part], added) };
   // Helm reads YAML 1.1, in which more words than in YAML 1.2 need quotes.
-  const text = stringify(securityContext, { version: "1.1", lineWidth: 0 });
+  const text = toYaml(securityContext);
   return [
     `${why} these values repeat the fields that the server has now:`,
     ...serverValues(config, { [VALUES.securityContext]: snippetOf(text).snippet }),

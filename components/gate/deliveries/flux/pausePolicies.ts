@@ -1,6 +1,5 @@
 // Finds the admission policies that stand in the way of the pause, and tells the user how to exempt the HelmRelease. A dry
 // run shows only the first of them: a policy that resets a field hides another one that requires it.
-import { stringify } from "yaml";
 import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
 import type { KubeReader } from "../../../cluster/kubeClient";
 import { matchesWildcard } from "../../../cluster/kyvernoWildcard";
@@ -8,6 +7,7 @@ import { snippetOf, type RemedyPart } from "../../../config/remedy";
 import { EXEMPT_RELEASE } from "../../../release/flux/fluxPause";
 import type { HelmReleaseRef } from "../../../release/release";
 import { clean } from "../../../text/text";
+import { toYaml } from "../../../text/toYaml";
 
 /** A policy, or one rule of it, that sets or checks a field that the pause changes. */
 export interface PausePolicy {
@@ -141,7 +141,7 @@ export function exemptionRemedy(policies: readonly PausePolicy[], release: HelmR
       ? []
       : [
           `Add this entry to ${where} of ${some.map(({ policy, rule }) => (rule === undefined ? policy : `rule ${rule} in ${policy}`)).join(", and of ")}:`,
-          snippetOf(stringify([entry], { version: "1.1", lineWidth: 0 })),
+          snippetOf(toYaml([entry])),
         ];
   const resources = { kinds: ["HelmRelease"], namespaces: [release.namespace], names: [release.name] };
   const rules = policies.filter(({ rule }) => rule !== undefined);

@@ -28,6 +28,9 @@ export interface VolumeFinding {
 type Finding = Omit<VolumeFinding, "volume">;
 type Source = VolumeUser["source"];
 
+/** A terminal may cut a longer line when it is pasted. */
+const MAX_VALUE_IN_COMMAND = 800;
+
 export const SNAPSHOTS_PAGE = "day-after.md#scheduled-snapshots";
 export const AUDIT_PAGE = "day-after.md#the-audit-logs-of-all-servers";
 
@@ -135,7 +138,13 @@ function auditFinding(source: Source, missing: readonly number[], config: Migrat
           ].join(" "),
           commands: [],
         };
-      const commands = [kubectl(["annotate", "pvc", ...claims, `${key}=${clean(value)}`])];
+      if (clean(value, MAX_VALUE_IN_COMMAND) !== value)
+        return {
+          found,
+          fix: "Copy that annotation to the other claims. Its value does not fit into a command of one line:",
+          commands: [kubectl(["edit", "pvc", claimName("audit", release, 0), ...claims])],
+        };
+      const commands = [kubectl(["annotate", "pvc", ...claims, `${key}=${value}`])];
       return { found, fix: "Give the other claims that annotation:", commands };
     }
     case "velero": {

@@ -256,6 +256,16 @@ describe("a backup of only the first server's audit claim", () => {
     );
   });
 
+  it("through an annotation gets a command with the whole value, or with none of it", async () => {
+    const commandFor = async (value: string) => {
+      const claim = { metadata: { annotations: { "kanister.kasten.io/blueprint": value } } };
+      return lineOf((await adviceFor({ [first]: claim }))[0]!.commands[0]!);
+    };
+    assert.match(await commandFor("x".repeat(300)), /annotate pvc .*blueprint=x{300}$/);
+    for (const value of ["x".repeat(3000), "two\nlines"])
+      assert.match(await commandFor(value), /edit pvc audit-openbao-0 audit-openbao-1 audit-openbao-2$/);
+  });
+
   it("through an annotation is reported until the other claims or their template have it", async () => {
     const annotations = { "k8up.io/backup": "true" };
     const claim = { metadata: { annotations } };
