@@ -3,6 +3,7 @@ import { planSealEdits, sealEdit } from "./sealEdit";
 import { helmReleaseEdit, raftEdits } from "./helmReleaseEdit";
 import { PATCH_HEADER, patchEdit } from "./patchEdit";
 import { listPatch } from "./patchListing";
+import type { ValuesInGit } from "./clusterEdits";
 import type { LandPlan } from "./landPlan";
 import { requireText, type Texts } from "./texts";
 import { kustomizationOf, networkPolicyEdit, type PolicyFile } from "./networkPolicyEdit";
@@ -98,7 +99,7 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
     subject,
     ...(plan.plainValues === true &&
       plan.patch !== undefined && {
-        note: "every Helm upgrade of this cluster must pass this file after the shared one",
+        note: "every Helm upgrade of this cluster must pass this file after all other values",
       }),
     files: releaseFilePaths(plan),
     change: (texts) => {
@@ -112,7 +113,7 @@ function raftValuesCommit(plan: LandPlan): PlannedCommit {
       };
       if (plan.patch === undefined)
         return new Map([[file, helmReleaseEdit(requireText(texts, file), options)]]);
-      return changePatch(texts, plan, plan.patch, (values, location) => raftEdits(values, options, location));
+      return changePatch(texts, plan, plan.patch, (git, location) => raftEdits(git, options, location));
     },
   };
 }
@@ -122,7 +123,7 @@ function changePatch(
   texts: Texts,
   plan: LandPlan,
   file: string,
-  edits: (values: Record<string, unknown>, location: string) => readonly ValuesEdit[],
+  edits: (git: ValuesInGit, location: string) => readonly ValuesEdit[],
 ): Texts {
   const base = { file: plan.helmRelease, text: requireText(texts, plan.helmRelease) };
   const release = { ...plan, variables: variablesIn(texts, plan) };
@@ -146,7 +147,7 @@ function sealCommit(plan: LandPlan, wanted: HardenedValues): PlannedCommit {
     files: releaseFilePaths(plan),
     change: (texts) => {
       if (patch !== undefined)
-        return changePatch(texts, plan, patch, (values, location) => planSealEdits(values, wanted, location));
+        return changePatch(texts, plan, patch, (git, location) => planSealEdits(git, plan, wanted, location));
       const known = { ...plan, variables: variablesIn(texts, plan) };
       return new Map([[file, sealEdit(requireText(texts, file), file, known, wanted)]]);
     },

@@ -24,10 +24,10 @@ export interface CommittedFiles extends ReleaseFiles {
  */
 export async function readCommittedValues(
   files: CommittedFiles,
-): Promise<{ readonly values: Record<string, unknown>; readonly from: string }> {
+): Promise<{ readonly values: Record<string, unknown>; readonly from: string; readonly commit: string }> {
   const checkout = resolve(files.checkout);
   const { commit, from } = await findMergedCommit(checkout, files.branch);
-  return { values: await renderCommitValues(checkout, files, commit), from };
+  return { values: await renderCommitValues(checkout, files, commit), from, commit };
 }
 
 /**
@@ -36,7 +36,13 @@ export async function readCommittedValues(
  * @throws LandRefusal if the commit cannot be fetched or its files cannot be parsed; Error if git fails.
  */
 export async function valuesAt(files: CommittedFiles, commit: string): Promise<Record<string, unknown>> {
-  const checkout = resolve(files.checkout);
+  await fetchCommit(files.checkout, commit);
+  return renderCommitValues(resolve(files.checkout), files, commit);
+}
+
+/** @throws LandRefusal if the clone lacks this commit of the cluster, and cannot fetch it */
+export async function fetchCommit(folder: string, commit: string): Promise<void> {
+  const checkout = resolve(folder);
   if (!(await ensureCommit(checkout, commit, await findRemote(checkout)))) {
     throw refusal(
       checkout,
@@ -45,7 +51,6 @@ export async function valuesAt(files: CommittedFiles, commit: string): Promise<R
       ["To fetch it:", gitCommand("-C", checkout, "fetch")],
     );
   }
-  return renderCommitValues(checkout, files, commit);
 }
 
 /**

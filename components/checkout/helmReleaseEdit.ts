@@ -8,12 +8,8 @@ import { containsCredential, haRaftConfig, standaloneConfig } from "../openbao/c
 import { isVariableName } from "./fluxSubstitute";
 import { record } from "../openbao/openBaoStatus";
 import { refusal } from "../run/landRefusal";
-import {
-  readReleaseDocument,
-  valuesPath,
-  type DescribedRelease,
-  type KnownVariables,
-} from "./releaseDocument";
+import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument";
+import { withClusterConfig, type ClusterValues, type ValuesInGit } from "./clusterEdits";
 import { yamlEdit, type YamlEdit } from "./yamlEdit";
 import { merged } from "../release/values/mergeValues";
 import { removeStandaloneConfig } from "./unusedConfig";
@@ -21,7 +17,7 @@ import { enablesRaft } from "../chart/modes";
 import { pathOf, valueIn, VALUES } from "../chart/values";
 
 /** The Raft settings to write into the HelmRelease in Git. */
-export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, KnownVariables {
+export interface HelmReleaseEditOptions extends RaftTuning, ClusterValues, KnownVariables {
   /** Path of the file, for messages. */
   readonly file: string;
   readonly replicas: number;
@@ -30,8 +26,6 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
    * config. @default such a file is refused
    */
   readonly runningConfig?: string | object | undefined;
-  /** The values from the objects in `spec.valuesFrom`. The file's own values override them. @default none */
-  readonly referred?: unknown;
   /** The names of the Helm values for the Services that are written as false. @default none */
   readonly serviceValues?: readonly string[] | undefined;
   /** Whether each node gets its pod's name as its id. @default true */
@@ -46,9 +40,10 @@ export interface HelmReleaseEditOptions extends RaftTuning, DescribedRelease, Kn
  * @throws LandRefusal or ServerConfigError, with file and line, if the file's structure is not supported.
  */
 export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions): string {
-  const { index, values, location } = readReleaseDocument(source, options.file, options);
+  const document = readReleaseDocument(source, options.file, options);
+  const { index, values, location } = document;
   const valuesPrefix = valuesPath(options);
-  const edits = raftEdits(values, options, location);
+  const edits = raftEdits({ values, edited: document }, options, location);
   const placed = edits.map((edit) => ({ ...edit, path: [...valuesPrefix, ...edit.path] }));
   const edited = yamlEdit(source, options.file, index, placed);
   return keepsValues(values, options)
@@ -60,20 +55,28 @@ export function helmReleaseEdit(source: string, options: HelmReleaseEditOptions)
  * Returns the edits that switch these Helm values to Raft.
  * @param location the file and line that a refusal names
  */
-export function raftEdits(
+export function raftEdits(git: ValuesInGit, options: HelmReleaseEditOptions, location: string): YamlEdit[] {
+  const edits = withClusterConfig(git, options, (values) => editsFor(values, options, location));
+  return edits.map(({ path, value }) => ({ path, value }));
+}
+
+function editsFor(
   values: Record<string, unknown>,
   options: HelmReleaseEditOptions,
   location: string,
 ): YamlEdit[] {
   const services = (options.serviceValues ?? []).map((name) => scalarEdit(name, false));
-  if (keepsValues(values, options)) return [...replicaEdits(values, options), ...services];
+  const isRaftAlready = keepsValues(values, options);
+  // A patch selects Raft even if the base does, because an earlier patch may have kept this server on file storage.
+  if (isRaftAlready && options.patch === undefined) return [...replicaEdits(values, options), ...services];
   return [
     scalarEdit(VALUES.standaloneEnabled, false),
     scalarEdit(VALUES.haEnabled, true),
     ...replicaEdits(values, options),
     scalarEdit(VALUES.raftEnabled, true),
-    scalarEdit(VALUES.setNodeId, options.setNodeId ?? true),
-    ...configEdits(values, options, location),
+    ...(isRaftAlready
+      ? []
+      : [scalarEdit(VALUES.setNodeId, options.setNodeId ?? true), ...configEdits(values, options, location)]),
     ...services,
   ];
 }

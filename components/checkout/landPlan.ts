@@ -6,9 +6,11 @@ import { haRaftConfig } from "../openbao/config/targetValues";
 import { raftTiming } from "../config/raftClusterConfig";
 import type { RaftPolicyObject } from "../cluster/raftPolicyObjects";
 import type { ReleaseName } from "../release/release";
+import type { ClusterValues } from "./clusterEdits";
 import type { PolicyFile } from "./networkPolicyEdit";
 import type { ReleaseFiles } from "./renderedValues";
 import type { ValuesOverride } from "../release/landing";
+import { isMap } from "../cluster/fields";
 
 type GitConfig = NonNullable<MigrationConfig["git"]>;
 
@@ -85,6 +87,7 @@ export function landPlan(
     replicas,
     ...landFiles(git, { helmRelease }),
     runningConfig: haRaftConfig(liveValues),
+    ...(isMap(liveValues) && { clusterValues: liveValues }),
     ...(referred !== undefined && { referred }),
     ...(override !== undefined && { override }),
     ...(serviceValues.length > 0 && { serviceValues }),
@@ -103,13 +106,11 @@ export function landPlan(
 }
 
 /** Describes the changes to commit to the user's Git checkout, and the files that they go into. */
-export interface LandPlan extends ReleaseFiles {
+export interface LandPlan extends ReleaseFiles, ClusterValues {
   /** Folder of the checkout; relative to the working folder, or absolute. */
   readonly checkout: string;
   /** The branch that receives the commits. If it does not exist, it is created from the current commit. */
   readonly branch: string;
-  /** The values from the objects in `spec.valuesFrom`. The file's own values override them. @default none */
-  readonly referred?: unknown;
   readonly replicasVariable: string;
   readonly replicas: number;
   /** The Talos patch file, and the subnets that its firewall rule allows. @default no rule is written */

@@ -3,7 +3,7 @@
 // merge maps, replace lists, and remove a key whose value is null.
 import { isDeepStrictEqual } from "node:util";
 import { nameOf, textAt } from "../cluster/fields";
-import { editedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
+import { editedValues, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues";
 import { helmReleaseOf } from "../release/release";
 import { merged } from "../release/values/mergeValues";
 import { refusal } from "../run/landRefusal";
@@ -18,6 +18,7 @@ import {
 import { yamlEdit, type YamlPath } from "./yamlEdit";
 import { plain, valueAt, yamlFile } from "./yamlFile";
 import { yamlRemove } from "./yamlRemove";
+import type { ValuesInGit } from "./clusterEdits";
 
 /** The first line of a patch that this program has created. */
 export const PATCH_HEADER =
@@ -43,7 +44,7 @@ export function patchEdit(
   base: NamedText,
   patch: NamedText,
   release: Release,
-  plan: (values: Record<string, unknown>, location: string) => readonly ValuesEdit[],
+  plan: (git: ValuesInGit, location: string) => readonly ValuesEdit[],
 ): string {
   const below = readReleaseDocument(base.text, base.file, release);
   if (valueAt(below.object, ["sops"]) !== undefined)
@@ -55,7 +56,7 @@ export function patchEdit(
   let text = withDocument(patch, below, release);
   const own = readPatch({ ...patch, text }, below, release);
   const values = merged(below.values, own.values);
-  const edits = plan(values, below.location);
+  const edits = plan({ values, edited: own }, below.location);
   const wanted = editedValues(values, edits);
   const prefix = valuesPath(release);
   const set = (path: YamlPath, value: unknown): string =>
@@ -68,14 +69,15 @@ export function patchEdit(
       valueAt(readPatch({ ...patch, text }, below, release).values, whole),
       valueAt(wanted, whole),
     ];
-    if (present !== undefined && isDeepStrictEqual(present, value)) continue;
+    if (present !== undefined && isDeepStrictEqual(present, value ?? null)) continue;
     // A list that the patch has already is edited item by item, which keeps its comments.
     if (whole.length < edit.path.length && Array.isArray(present) && !isDeepStrictEqual(value, [])) {
       text = "value" in edit ? set(edit.path, edit.value) : remove(edit.path);
       continue;
     }
     if (Array.isArray(present) || (present !== undefined && value === undefined)) text = remove(whole);
-    if (value !== undefined || valueAt(below.values, whole) !== undefined) text = set(whole, value ?? null);
+    // An earlier patch may have the value even if the base does not, so a removal is always written.
+    text = set(whole, value ?? null);
   }
   if (isDeepStrictEqual(merged(below.values, readPatch({ ...patch, text }, below, release).values), wanted))
     return text;
@@ -134,10 +136,4 @@ function withDocument({ file, text }: NamedText, below: ReleaseDocument, { plain
     isSameObject: () => false,
     isUpToDate: () => false,
   });
-}
-
-/** Cuts a path before its first list index, because a patch can only replace a list as a whole. */
-function wholeValueOf(path: YamlPath): YamlPath {
-  const index = path.findIndex((key) => typeof key === "number");
-  return index < 0 ? path : path.slice(0, index);
 }

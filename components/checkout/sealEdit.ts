@@ -4,12 +4,8 @@
 import { ServerConfigError } from "../openbao/config/hclTokens";
 import { hardenedValues, type HardenedValues, type ValuesEdit } from "../openbao/config/hardenedValues";
 import { refusal } from "../run/landRefusal";
-import {
-  readReleaseDocument,
-  valuesPath,
-  type DescribedRelease,
-  type KnownVariables,
-} from "./releaseDocument";
+import { readReleaseDocument, valuesPath, type KnownVariables } from "./releaseDocument";
+import { withClusterValues, type ClusterValues, type ValuesInGit } from "./clusterEdits";
 import { yamlEdit } from "./yamlEdit";
 import { yamlRemove } from "./yamlRemove";
 import { sealCredentialProblem, USE_A_SECRET } from "../openbao/config/literalCredentials";
@@ -26,12 +22,13 @@ const COMMENT_KEYWORD = "unseal";
 export function sealEdit(
   source: string,
   fileName: string,
-  release: DescribedRelease & KnownVariables,
+  release: ClusterValues & KnownVariables,
   newSeal: HardenedValues,
 ): string {
-  const { index: documentIndex, values, location } = readReleaseDocument(source, fileName, release);
+  const edited = readReleaseDocument(source, fileName, release);
+  const { index: documentIndex, values, location } = edited;
   const valuesPrefix = valuesPath(release);
-  return planSealEdits(values, newSeal, location).reduce((text, edit) => {
+  return planSealEdits({ values, edited }, release, newSeal, location).reduce((text, edit) => {
     const path = [...valuesPrefix, ...edit.path];
     return "value" in edit
       ? yamlEdit(text, fileName, documentIndex, [{ path, value: edit.value }])
@@ -43,11 +40,16 @@ export function sealEdit(
  * Returns the edits that give these Helm values the new seal.
  * @param location the file and line that a refusal names
  */
-export function planSealEdits(values: object, newSeal: HardenedValues, location: string): ValuesEdit[] {
-  const problem = sealCredentialProblem(newSeal, values);
+export function planSealEdits(
+  git: ValuesInGit,
+  release: ClusterValues,
+  newSeal: HardenedValues,
+  location: string,
+): readonly ValuesEdit[] {
+  const problem = sealCredentialProblem(newSeal, git.values);
   if (problem !== undefined) throw refusal(location, `${problem}, which must not get into Git`, USE_A_SECRET);
   try {
-    return hardenedValues(values, newSeal);
+    return withClusterValues(git, release, (values) => hardenedValues(values, newSeal, release.referred));
   } catch (error) {
     if (!(error instanceof ServerConfigError)) throw error;
     throw refusal(location, error.message, "Commit that change");

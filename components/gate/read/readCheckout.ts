@@ -26,7 +26,7 @@ const run = promisify(execFile);
 
 /** The Helm values and the config of the running server, as far as they could be read. */
 export interface LiveServer {
-  /** The Helm values of the release. */
+  /** The Helm values of the release, or undefined if it could not be read. */
   readonly values: unknown;
   /** The Helm values that come from the objects in the HelmRelease's spec.valuesFrom. */
   readonly referred?: unknown;

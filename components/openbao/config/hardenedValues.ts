@@ -33,13 +33,14 @@ const OTHER_LISTS = [VALUES.extraVolumes, VALUES.extraSecretEnvironmentVars];
  * Computes the edits to the Helm values that add the new seal, if any, and remove the old unseal key from the
  * server pods. The edits must be applied in the returned order. The result is empty if the values need no
  * change.
+ * @param referred the values from `spec.valuesFrom`, which can be overridden but not removed
  * @throws ServerConfigError if the server config is missing or cannot be parsed
  */
-export function hardenedValues(values: object, wanted: HardenedValues): ValuesEdit[] {
+export function hardenedValues(values: object, wanted: HardenedValues, referred?: unknown): ValuesEdit[] {
   return [
     ...(wanted.seal === undefined ? [] : sealEdits(values, wanted.seal)),
     ...mergeEdits(values, wanted.extra, []),
-    ...keyRemovalEdits(values, wanted.keySecret),
+    ...keyRemovalEdits(values, wanted.keySecret, referred),
   ];
 }
 
@@ -67,7 +68,7 @@ function mergeEdits(values: unknown, extra: unknown, path: Path): ValuesEdit[] {
  * Returns the edits that remove the key Secret, and a postStart hook that unseals, from the pods. List items
  * are removed from last to first, so that the remaining indexes stay valid.
  */
-function keyRemovalEdits(values: object, keySecret: string): ValuesEdit[] {
+function keyRemovalEdits(values: object, keySecret: string, referred: unknown): ValuesEdit[] {
   const volumes = findIndexes(values, VALUES.volumes, (item) => namesSecret(item, keySecret));
   const names = volumes.map((index) => at(valueIn(values, VALUES.volumes), index, "name"));
   const mounts = findIndexes(values, VALUES.volumeMounts, (item) => names.includes(at(item, "name")));
@@ -81,8 +82,9 @@ function keyRemovalEdits(values: object, keySecret: string): ValuesEdit[] {
   ];
   const hook = valueIn(values, VALUES.postStart);
   const unseals = /\bunseal\b/.test(JSON.stringify(hook ?? ""));
+  const noHook = valueIn(referred, VALUES.postStart) === undefined ? {} : { value: [] };
   return [
-    ...(unseals ? [{ path: pathOf(VALUES.postStart) }] : []),
+    ...(unseals ? [{ path: pathOf(VALUES.postStart), ...noHook }] : []),
     ...places.map(([list, index]) => ({ path: [...pathOf(list), index] })),
   ];
 }
@@ -97,6 +99,18 @@ function findIndexes(values: object, list: string, matches: (item: unknown) => b
 function namesSecret(item: unknown, name: string): boolean {
   const names = [["secret", "secretName"], ["secretName"]].map((path) => at(item, ...path));
   return names.includes(name) || (at(item, "type") === "secret" && at(item, "name") === name);
+}
+
+/** Cuts a path before its first list index, because an override can only replace a list as a whole. */
+export function wholeValueOf(path: Path): Path {
+  const index = path.findIndex((key) => typeof key === "number");
+  return index < 0 ? path : path.slice(0, index);
+}
+
+/** Returns the path of each whole value that the edits change, once. */
+export function wholePaths(edits: readonly ValuesEdit[]): Path[] {
+  const paths = edits.map(({ path }) => wholeValueOf(path));
+  return [...new Map(paths.map((path) => [JSON.stringify(path), path])).values()];
 }
 
 /**

@@ -2,7 +2,7 @@
 // by their formats.
 import { parse } from "yaml";
 import { formatConfigPath } from "../../config/configPath";
-import { isMap } from "./configBlocks";
+import { isMap, type ServerConfig } from "./configBlocks";
 import type { HardenedValues } from "./hardenedValues";
 import { containsCredential } from "./targetValues";
 import { pathOf, VALUES } from "../../chart/values";
@@ -71,6 +71,12 @@ export function fileHasCredential(text: string, stanza = ""): boolean {
   return (
     credentialsIn([text, values], stanza).length > 0 || configs.some((one) => containsCredential(one.text))
   );
+}
+
+/** Returns true if the Helm value for this path has a literal credential. */
+export function valueHasCredential(path: Path, value: unknown): boolean {
+  const isConfig = path.join(".") === VALUES.raftConfig;
+  return isConfig ? containsCredential(value as ServerConfig) : credentialsIn(value).length > 0;
 }
 
 function credentialsIn(values: unknown, stanza = ""): Found[] {

@@ -1,15 +1,16 @@
 import { pushBranch } from "../../checkout/git";
-import { readCommittedValues, valuesAt } from "../../checkout/committedValues";
+import { fetchCommit, readCommittedValues } from "../../checkout/committedValues";
 import { land } from "../../checkout/landing";
 import { landFiles, type LandPlan } from "../../checkout/landPlan";
-import { hardenedValues, type HardenedValues } from "../../openbao/config/hardenedValues";
+import type { HardenedValues } from "../../openbao/config/hardenedValues";
 import { deliveryOf } from "../../release/deliveryOf";
 import type { StepContext } from "../../run/step";
 import { convertLandRefusal } from "../land/landRefused";
-import type { Release } from "../../release/release";
+import { effectiveValues, type Release } from "../../release/release";
 import { gitValuesOf } from "../../checkout/gitValues";
 import { branchOf } from "../../run/awaitedMerge";
 import { askForMerge } from "../land/askForMerge";
+import { filesToChange } from "../../checkout/changeSet";
 
 /**
  * Commits the Helm values for the new seal to a separate branch of the checkout, and pushes it if the config
@@ -24,8 +25,8 @@ export function sealInGit(ctx: StepContext<"git">, release: Release, wanted: Har
       await ctx.lease.assertHeld();
       await pushBranch(plan.checkout, branch, head);
     }
-    const values = await appliedValues(ctx, release, plan);
-    if (values === undefined || hardenedValues(values, wanted).length === 0) return;
+    const commit = await appliedCommit(ctx, release, plan);
+    if (commit === undefined || (await filesToChange(plan.checkout, plan, commit)).length === 0) return;
     await askForMerge(
       { git: ctx.input.git },
       "harden",
@@ -50,6 +51,8 @@ async function buildLandPlan(
     namespace,
     replicas,
     harden,
+    clusterValues: effectiveValues(release),
+    referred: release.merged?.referred,
     branch: branchOf(config, "harden"),
     ...landFiles(config, ctx.input),
     ...(variables !== undefined && { variables }),
@@ -57,18 +60,16 @@ async function buildLandPlan(
   };
 }
 
-/**
- * Returns the Helm values that the delivery takes from Git. Returns undefined if nothing
- * applies values from Git.
- */
-async function appliedValues(
+/** Fetches and returns the commit that the delivery applies. Returns undefined if nothing applies values from Git. */
+async function appliedCommit(
   ctx: StepContext<"git">,
   release: Release,
   plan: LandPlan,
-): Promise<object | undefined> {
+): Promise<string | undefined> {
   const { landing } = deliveryOf(ctx.input);
   if (!(await landing?.whatAppliesGit(release, gitValuesOf(ctx.input)))) return undefined;
-  if (landing?.followedCommit === undefined) return (await readCommittedValues(plan)).values;
+  if (landing?.followedCommit === undefined) return (await readCommittedValues(plan)).commit;
   const followed = await landing.followedCommit(ctx, release);
-  return followed && (await valuesAt(plan, followed.commit));
+  if (followed !== undefined) await fetchCommit(plan.checkout, followed.commit);
+  return followed?.commit;
 }

@@ -4,7 +4,7 @@
 // only when it is replaced.
 import type { V1StatefulSet } from "@kubernetes/client-node";
 import { serverContainer } from "../../cluster/serverContainer";
-import { editedValues, hardenedValues, type HardenedValues } from "../../openbao/config/hardenedValues";
+import type { HardenedValues } from "../../openbao/config/hardenedValues";
 import { hasSeal, pluginSealProblem } from "../../openbao/config/sealStanza";
 import { shareNames } from "../../openbao/keys/keySecret";
 import { deliveryOf } from "../../release/deliveryOf";
@@ -22,6 +22,7 @@ import { untilApplied } from "../../release/untilApplied";
 import { handBackObjects } from "../../release/handBack";
 import { refuseLosingEdits } from "../editGuard";
 import { VALUES } from "../../chart/values";
+import { hardenedRelease } from "../../release/values/hardenedRelease";
 
 declare module "../../cluster/stepFacts" {
   interface StepRegistry {
@@ -68,16 +69,12 @@ export const sealValues: Step<"seal-values", typeof READS> = {
     // An interrupted upgrade has to finish first. Step remove-old-key checks this again.
     if (!isMarked(release)) refuseKeyReferences(statefulSet.spec?.template.spec, keySecret.name, removed);
     await refuseLosingEdits(ctx);
+    const patch = exactPatch(
+      release.values,
+      asRefusal(() => hardenedRelease(release, wanted)),
+    );
     const commits = ctx.input.git !== undefined && delivery.landing !== undefined;
     if (commits) await sealInGit(ctx, release, wanted);
-    const values = release.values;
-    const patch = exactPatch(
-      values,
-      editedValues(
-        values,
-        asRefusal(() => hardenedValues(values, wanted)),
-      ),
-    );
     const missing = () => findMissingSetting(ctx, wanted);
     await delivery.changeValues(ctx, release, patch, missing);
     await handBackObjects(ctx);

@@ -138,7 +138,7 @@ describe("stage land with the config key git.patch (F121)", () => {
       plainValues: true,
       patch: "staging.yaml",
     });
-    assert.match((await land(plan)).themes.join(), /must pass this file after the shared one/);
+    assert.match((await land(plan)).themes.join(), /must pass this file after all other values/);
     const { values } = await land({ ...plan, harden: HARDEN });
     assert.deepEqual(changed(), ["staging.yaml"]);
     assert.equal(at(values, "server", "ha", "replicas"), 3);
@@ -227,7 +227,7 @@ describe("the edit of a patch", () => {
         { file: "a", text: stringify(base) },
         { file: "b", text: stringify(own) },
         release,
-        (values) => hardenedValues(values, wanted),
+        ({ values }) => hardenedValues(values, wanted),
       );
       const expected = editedValues(before, hardenedValues(before, wanted));
       assert.deepEqual(merged(base, parse(text)), JSON.parse(JSON.stringify(expected)));
