@@ -6,6 +6,7 @@ import type { LiveInstallation } from "../release/liveInstallation";
 import { LandRefusal } from "../run/landRefusal";
 import { committedTexts } from "./changeSet";
 import type { Texts } from "./texts";
+import { laterPatches, type LaterPatch } from "./laterPatches";
 import { kustomizationOf } from "./networkPolicyEdit";
 import { readPatch } from "./patchEdit";
 import { kustomizationsAbove, patchListing } from "./patchListing";
@@ -36,6 +37,10 @@ export interface SharedFile extends Pick<FileReaders, "file" | "others" | "isOwn
 
 export interface FileSharing {
   readonly shared: readonly SharedFile[];
+  /** The files that may have readers which the search could not see, each with the reasons. */
+  readonly doubtful: readonly (Pick<SharedFile, "key"> & Pick<FileReaders, "file" | "doubts">)[];
+  /** The Kustomize patches that set Helm values after the file to which they are committed. */
+  readonly laterPatches: readonly LaterPatch[];
   /** The kustomization of this cluster's overlay for the HelmRelease, and the file in it that suits `git.patch`. */
   readonly overlay?: { readonly kustomization: string; readonly patch: string };
   /** The kustomization that would list `git.patch`, if this cluster would not get the patch from there. */
@@ -86,8 +91,16 @@ export async function findSharedFiles(git: CommittedPaths, here: LiveInstallatio
     listing?.isListed === false &&
     overlay !== undefined &&
     !base?.ownOverlays.includes(listing.kustomization);
+  const doubtful = targets
+    .map(({ key, file }) => ({ key, file, doubts: readersOf(file)?.doubts ?? [] }))
+    .filter(({ key, doubts }) => doubts.length > 0 && !shared.some((one) => one.key === key));
+  const ownPatch = patch === undefined ? undefined : listing && { ...listing, file: posix.normalize(patch) };
+  // Nothing may show which overlay is this cluster's, except that it lists the patch.
+  const levels = [base, readersOf(listing?.kustomization)].find((one) => one?.levels.length)?.levels ?? [];
   return {
     shared,
+    doubtful,
+    laterPatches: helmRelease === undefined ? [] : laterPatches(levels, ownPatch, here),
     ...(overlay && { overlay }),
     ...(listing !== undefined && (isUnread || isBesideOverlay) && { strayListing: listing.kustomization }),
     ...(readersOf(git.values)?.isReadHere === false && { unreadValues: git.values }),

@@ -25,7 +25,7 @@ export interface GitRepository {
   readonly commitValues: ApplyChart;
 }
 
-/** Adds the wrapper chart and the server's Application to the checkout, and publishes it. */
+/** Adds the wrapper chart and both Applications to the checkout, and publishes it. */
 export async function publishForArgoCd(
   checkout: string,
   chart: SourceChart,
@@ -39,11 +39,13 @@ export async function publishForArgoCd(
   cpSync(wrapper, join(checkout, CHART_FOLDER), { recursive: true });
   mkdirSync(join(checkout, APPLICATIONS_FOLDER), { recursive: true });
   writeFileSync(join(checkout, APPLICATIONS_FOLDER, "openbao.yaml"), stringify(server));
+  const parent = parentApplication(folder(APPLICATIONS_FOLDER), namespaces?.namespace);
+  writeFileSync(join(checkout, dirname(APPLICATIONS_FOLDER), "root.yaml"), stringify(parent));
   await commit(checkout, "Install OpenBao with Argo CD");
   await publish(checkout, bare);
   return {
     bare,
-    parent: parentApplication(folder(APPLICATIONS_FOLDER), namespaces?.namespace),
+    parent,
     server,
     async commitValues(variant, more) {
       // The platform's own text has comments, which stage land has to keep.

@@ -142,18 +142,31 @@ export class CommitTree {
   }
 
   /** Parses those documents of a loaded file that match `filter`. A document that is not YAML is left out. */
-  documents(file: string, filter = /\S/): unknown[] {
-    return this.text(file)
-      .split(/^---(?=\s)/m)
-      .filter((text) => filter.test(text))
-      .flatMap((text) => parse(text) ?? parse(text.replace(/^[ \t]*\{\{.*$/gm, "")) ?? [])
-      .filter((document) => document !== null && document !== undefined);
+  documents(file: string, filter?: RegExp): unknown[] {
+    return parseDocuments(this.text(file), filter);
   }
 
   async remoteUrls(): Promise<string[]> {
     const lines = (await ask(this.checkout, ["remote", "-v"])).toString().split("\n");
     return lines.flatMap((line) => line.split(/\s/)[1] ?? []);
   }
+}
+
+/** Parses the documents that match `filter`. A document that is not YAML is left out. */
+export function parseDocuments(text: string, filter = /\S/): unknown[] {
+  return splitDocuments(text)
+    .filter((one) => filter.test(one))
+    .flatMap((one) => parseDocument(one) ?? [])
+    .filter((document) => document !== null && document !== undefined);
+}
+
+export function splitDocuments(text: string): string[] {
+  return text.split(/^---(?=\s)/m);
+}
+
+/** Returns undefined if the text is not YAML, even without the lines that begin with a Helm expression. */
+export function parseDocument(text: string): unknown[] | undefined {
+  return parse(text) ?? parse(text.replace(/^[ \t]*\{\{.*$/gm, ""));
 }
 
 /** The package `yaml`, which edits the files, is too slow for thousands of them. */

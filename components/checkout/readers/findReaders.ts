@@ -7,6 +7,10 @@ import { Graph, type Node } from "./graph";
 import { installationsOf, type Installations, type Reading, type Search } from "./installations";
 import { reachable } from "./paths";
 import { nodesOf } from "./routes";
+import { hasWideTarget } from "../patchListing";
+import type { PatchEntry } from "./kustomizations";
+import { openLayout } from "./openLayout";
+import { unreadManifests } from "./unreadManifests";
 
 /** What this cluster's own objects show. */
 export interface ThisCluster {
@@ -16,6 +20,18 @@ export interface ThisCluster {
   readonly objects: readonly unknown[];
   /** The one of them that applies this release, if known. */
   readonly owner?: unknown;
+}
+
+export interface AppliedPatch extends Pick<PatchEntry, "file" | "target" | "isLast"> {
+  /** The patch's file, or a phrase for an inline patch. */
+  readonly name: string;
+  readonly text: string;
+}
+
+/** A kustomization, with its patches and those of its components in the order of application. */
+export interface PatchLevel {
+  readonly kustomization: string;
+  readonly patches: readonly AppliedPatch[];
 }
 
 export interface FileReaders {
@@ -34,6 +50,10 @@ export interface FileReaders {
    * application. A patch that another reader of the file lists too is left out.
    */
   readonly ownPatches: readonly string[];
+  /** The kustomizations through which this cluster reads the file, the innermost first. */
+  readonly levels: readonly PatchLevel[];
+  /** Clauses that say why there may be readers that the search could not see. */
+  readonly doubts: readonly string[];
   /** Whether this cluster reads the file. Undefined if its entry point into the repository is unknown. */
   readonly isReadHere: boolean | undefined;
 }
@@ -73,6 +93,8 @@ export async function findReaders(
       isOwnUnknown,
       isReadHere,
       ...(await ownPlaces(graph, found)),
+      levels: await levelsOf(graph, found),
+      doubts: path === undefined ? [] : doubtsAbout(search, path, found),
     });
   }
   return results;
@@ -98,14 +120,12 @@ async function ownPlaces(
   const overlays = nodesOf(first.route)
     .filter((node) => node.kustomization?.isComponent === false && !shared.has(node))
     .reverse();
-  // Kustomize applies the patches of a folder's components before the folder's own.
-  const patchesOf = (folder: string, seen: Set<string>): string[] => {
-    const { components = [], patches = [] } = seen.has(folder) ? {} : (kustomizations.get(folder) ?? {});
-    seen.add(folder);
-    return [...components.flatMap((one) => patchesOf(one, seen)), ...patches];
-  };
   const patchesIn = (nodes: Node[], seen = new Set<string>()): Set<string> =>
-    new Set(nodes.flatMap(({ kustomization, path }) => (kustomization ? patchesOf(path, seen) : [])));
+    new Set(
+      nodes
+        .flatMap(({ kustomization, path }) => (kustomization ? patchesOf(kustomizations, path, seen) : []))
+        .flatMap((entry) => (hasWideTarget(entry) ? [] : (entry.file ?? []))),
+    );
   const sharedPatches = patchesIn([...shared]);
   const patches = [...patchesIn(overlays)].filter((patch) => !sharedPatches.has(patch));
   await tree.load(patches);
@@ -116,6 +136,58 @@ async function ownPlaces(
       .filter((one) => !Array.isArray(tree.documents(one)[0]))
       .map((one) => fromCheckout(tree, one)),
   };
+}
+
+/** Kustomize applies the patches of a folder's components before the folder's own. */
+function patchesOf(
+  all: Graph["kustomizations"],
+  folder: string,
+  seen = new Set<string>(),
+): (PatchEntry & { readonly listedIn: string })[] {
+  const own = seen.has(folder) ? undefined : all.get(folder);
+  if (own === undefined) return [];
+  seen.add(folder);
+  return [
+    ...own.components
+      .flatMap((one) => patchesOf(all, one, seen))
+      .map((entry) => ({ ...entry, isLast: false })),
+    ...own.patches.map((entry) => ({ ...entry, listedIn: own.file })),
+  ];
+}
+
+async function levelsOf(
+  { tree, kustomizations }: Graph,
+  { own: [first] }: Installations,
+): Promise<PatchLevel[]> {
+  const levels = (first === undefined ? [] : nodesOf(first.route).reverse()).flatMap(
+    ({ kustomization, path }) =>
+      kustomization?.isComponent === false
+        ? [{ ...kustomization, entries: patchesOf(kustomizations, path) }]
+        : [],
+  );
+  await tree.load(levels.flatMap(({ entries }) => entries.flatMap(({ file }) => file ?? [])));
+  return levels.map(({ file: kustomization, entries }) => ({
+    kustomization: fromCheckout(tree, kustomization),
+    patches: entries.map(({ file, inline, listedIn, target, isLast }) =>
+      file === undefined
+        ? { name: `a patch in ${fromCheckout(tree, listedIn)}`, text: inline, target, isLast }
+        : {
+            name: fromCheckout(tree, file),
+            file: fromCheckout(tree, file),
+            text: tree.text(file),
+            target,
+            isLast,
+          },
+    ),
+  }));
+}
+
+function doubtsAbout(search: Search, file: string, { own }: Installations): string[] {
+  const unread = unreadManifests(search.graph, file).map(
+    (one) =>
+      `${clean(fromCheckout(search.graph.tree, one))} may lead there, but is a template or cannot be parsed`,
+  );
+  return [...unread, ...openLayout(search, file, own)];
 }
 
 function phrasesOf({ graph, clusters }: Search, { own, others }: Installations): string[] {

@@ -33,13 +33,18 @@ export class Graph {
   private constructor(
     readonly tree: CommitTree,
     readonly kustomizations: ReadonlyMap<string, Kustomization>,
+    /** The files that may have an applier. */
+    readonly manifestFiles: readonly string[],
+    /** True if Git configures the Flux Operator, which creates the root Kustomization from that. */
+    readonly hasFluxInstance: boolean,
   ) {}
 
   static async build(tree: CommitTree, objects: readonly unknown[], owner: unknown): Promise<Graph> {
-    const [kustomizations, remotes, files] = await Promise.all([
+    const [kustomizations, remotes, files, instances] = await Promise.all([
       readKustomizations(tree),
       tree.remoteUrls(),
       tree.filesWith(WORDS).then(async (found) => (await tree.load(found), found)),
+      tree.filesWith(["kind: FluxInstance", "flux-instance"]),
     ]);
     const manifests = files.flatMap((file) =>
       tree
@@ -50,7 +55,7 @@ export class Graph {
     );
     const inGit = manifests.map(({ object }) => object);
     const context = { tree, repositories: new Repositories(tree, remotes, inGit, owner) };
-    const graph = new Graph(tree, kustomizations);
+    const graph = new Graph(tree, kustomizations, files, instances.length > 0);
     const written: Applier[] = [];
     for (const { file, object } of manifests) {
       const isSet = at(object, "kind") === "ApplicationSet";

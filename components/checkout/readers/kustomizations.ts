@@ -1,6 +1,5 @@
 // Reads the kustomization files of a commit.
 import { at, isMap, textAt } from "../../cluster/fields";
-import { hasWideTarget } from "../patchListing";
 import type { CommitTree } from "./commitTree";
 
 const FILE_NAMES = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -8,9 +7,20 @@ const LISTS_OF_PATHS = ["resources", "bases", "transformers", "generators", "con
 const PATCH_KEYS = ["patches", "patchesStrategicMerge", "patchesJson6902", "replacements"];
 const NEUTRAL_KEYS = ["apiVersion", "kind", "metadata", "resources", "bases"];
 
+export interface PatchEntry {
+  /** Undefined if the patch is inline. */
+  readonly file?: string;
+  readonly inline: string;
+  readonly target?: unknown;
+  /** True for an entry of `patchesJson6902`, which Kustomize applies after all others. */
+  readonly isLast: boolean;
+}
+
 /** All paths are resolved from the top of the repository. */
 export interface Kustomization {
   readonly file: string;
+  /** False if the file is not YAML. */
+  readonly isRead: boolean;
   readonly isComponent: boolean;
   /** True if it lists resources and changes nothing in them. */
   readonly isPlainList: boolean;
@@ -21,8 +31,8 @@ export interface Kustomization {
   /** Every file and folder that it reads. */
   readonly paths: readonly string[];
   readonly components: readonly string[];
-  /** The files that may be strategic-merge patches of one object, in the order of application. */
-  readonly patches: readonly string[];
+  /** Its patches, in the order of application. */
+  readonly patches: readonly PatchEntry[];
 }
 
 /** Returns the kustomization of each folder that has one. */
@@ -40,7 +50,6 @@ export async function readKustomizations(tree: CommitTree): Promise<Map<string, 
 function kustomizationOf(tree: CommitTree, folder: string, file: string): Kustomization {
   const [document] = tree.documents(file);
   const list = (key: string): unknown[] => itemsAt(document, key);
-  const pathsIn = (key: string): unknown[] => list(key).map((item) => at(item, "path"));
   // A value with a line break is an inline patch or transformer.
   const resolve = (values: unknown[]): string[] =>
     values.flatMap((value) =>
@@ -56,20 +65,28 @@ function kustomizationOf(tree: CommitTree, folder: string, file: string): Kustom
     ...itemsAt(chart, "additionalValuesFiles"),
   ]);
   const components = resolve(list("components"));
-  const narrow = list("patches").flatMap((entry) => (hasWideTarget(entry) ? [] : [at(entry, "path")]));
-  const patches = resolve([...list("patchesStrategicMerge"), ...narrow]);
-  const others = [
-    ...LISTS_OF_PATHS.flatMap(list),
-    ...["patches", "patchesJson6902", "replacements"].flatMap(pathsIn),
-  ];
+  const entriesIn = (key: string): PatchEntry[] =>
+    list(key).map((entry) => {
+      const [path, text] = isMap(entry) ? [entry["path"], entry["patch"]] : [entry, entry];
+      const [patchFile] = resolve([path]);
+      const inline = patchFile === undefined && typeof text === "string" ? text : "";
+      return { file: patchFile, inline, target: at(entry, "target"), isLast: key === "patchesJson6902" };
+    });
+  const patches = ["patchesStrategicMerge", "patches", "patchesJson6902"].flatMap(entriesIn);
+  const others = [...LISTS_OF_PATHS.flatMap(list), ...list("replacements").map((item) => at(item, "path"))];
   return {
     file,
+    isRead: document !== undefined,
     isComponent: at(document, "kind") === "Component",
     isPlainList: isMap(document) && Object.keys(document).every((key) => NEUTRAL_KEYS.includes(key)),
     hasPatches: PATCH_KEYS.some((key) => list(key).length > 0),
     namespace: textAt(document, "namespace") ?? "",
     affixes: affixesOf(document),
-    paths: [...components, ...patches, ...resolve([...others, ...generated, ...values])],
+    paths: [
+      ...components,
+      ...patches.flatMap((one) => one.file ?? []),
+      ...resolve([...others, ...generated, ...values]),
+    ],
     components,
     patches,
   };

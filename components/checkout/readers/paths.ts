@@ -2,6 +2,8 @@
 import { posix } from "node:path";
 
 const BASE = /^_?(bases?|common|shared|components)$/;
+/** A folder named "common" or "shared" is left out, because that can also be the name of a cluster. */
+const ONLY_BASE = /^_?(bases?|components)$/;
 const GROUP_OF_ENVIRONMENTS = /^(overlays|clusters|envs?|environments|providers|stages)$/;
 const ENVIRONMENT = /^(prod|production|staging|stage|dev|development|test|qa|uat)([-_].*)?$/;
 const UNUSED = /^[._]?(docs?|examples?|samples?|archived?)$/;
@@ -51,13 +53,18 @@ export function areSiblingEnvironments(one: string, other: string): boolean {
  * Returns true if the path is in a folder such as `base`, and not in an environment. A folder that also has
  * `file` only counts if it is that file's base, because `components/openbao` may have the overlays too.
  */
-export function isInBase(path: string, file = ""): boolean {
+export function isInBase(path: string, file = "", names = BASE): boolean {
   const fileBase = /^(.*\/)?bases?(?=\/)/.exec(file)?.[0];
   const isBase = (part: string, index: number, parts: string[]): boolean => {
     const folder = parts.slice(0, index + 1).join("/");
-    return BASE.test(part) && (folder === fileBase || !isInside(file, folder));
+    return names.test(part) && (folder === fileBase || !isInside(file, folder));
   };
   return environmentOf(path) === "" && path.split("/").some(isBase);
+}
+
+/** Like `isInBase`, but true only if the folder's name shows that no cluster applies it by itself. */
+export function isOnlyBase(path: string, file: string): boolean {
+  return isInBase(path, file, ONLY_BASE);
 }
 
 /** Returns true if the path is the folder `bootstrap`, or in a folder such as `examples` that does not have `file`. */

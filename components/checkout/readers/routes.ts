@@ -1,7 +1,7 @@
 // Follows the graph from a file up to the appliers, and to the overlays that nothing else includes.
 import type { Applier } from "./appliers";
 import type { Node } from "./graph";
-import { environmentOf, folderOf, isInBase, isInside, reachable } from "./paths";
+import { environmentOf, folderOf, isInBase, isInside, isOnlyBase, reachable } from "./paths";
 
 /** Name prefixes can double the number of routes at each level of a repository. */
 const MAX_ROUTES_PER_NODE = 200;
@@ -96,7 +96,7 @@ function idleNodes(file: Node, readersOf: (node: Node) => Node[]): Set<Node> {
     const { kind, path, kustomization } = node;
     if (kind === "link") return linkCount === 1 && environmentOf(folderOf(path)) === "";
     if (kustomization === undefined) return kind === "listing";
-    if (kustomization.isComponent || isInBase(path, file.path)) return true;
+    if (kustomization.isComponent || isOnlyBase(path, file.path)) return true;
     if (appliedPaths.some((one) => isInside(one, path))) return true;
     // It only leads to the file through folders that are applied by themselves.
     if (!besideApplied.has(node)) {

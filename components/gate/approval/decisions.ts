@@ -8,9 +8,10 @@ import { shownRows } from "../findingLines";
 import { isDataMigrated, isDown } from "../derived/progress";
 import { valueOr } from "../read/observed";
 import { waiverValues } from "../waivers";
+import { UNSEEN_READERS_CHECK } from "../checks/git/sharingChecks";
 
 export const decisionSchema = z.strictObject({
-  id: z.enum(["one-node", "retain-volume", "no-rehearsal"]),
+  id: z.enum(["one-node", "retain-volume", "only-reader", "no-rehearsal"]),
   /** What was found, and the consequence of a yes. */
   text: z.string(),
   question: z.string(),
@@ -44,7 +45,9 @@ export function decisionsOf(gate: Gate): Decision[] {
   if (isDown(state)) return [];
   const blocking = shownRows(report).filter(({ outcome }) => outcome === "FAIL" || outcome === "UNKNOWN");
   const failed = blocking.filter(({ outcome }) => outcome === "FAIL");
-  const decisions = [oneNode, retainVolume, noRehearsal].flatMap((decide) => decide(failed, gate) ?? []);
+  const decisions = [oneNode, retainVolume, onlyReader, noRehearsal].flatMap(
+    (decide) => decide(failed, gate) ?? [],
+  );
   const curesRows = blocking.every((row) => decisions.some(({ id }) => cures(id, row, gate)));
   // The decision about the rehearsal renews its own expired waiver.
   const waiver = config.waivers.findIndex(({ check }) => check === REHEARSAL_CHECK);
@@ -63,6 +66,8 @@ function cures(decision: Decision["id"], { check }: Row, { config, state, report
       );
     case "retain-volume":
       return check.id === RECLAIM_CHECK;
+    case "only-reader":
+      return check.id === UNSEEN_READERS_CHECK;
     case "no-rehearsal":
       return check.id === REHEARSAL_CHECK;
   }
@@ -96,6 +101,17 @@ function retainVolume(failed: readonly Row[], { config, state, report }: Gate): 
       context: report.place?.context,
       namespaceUid: valueOr(state.namespace, undefined)?.uid,
     },
+  };
+}
+
+function onlyReader(failed: readonly Row[], { config, state }: Gate): Decision | undefined {
+  const row = failed.find(({ check }) => check.id === UNSEEN_READERS_CHECK);
+  if (row === undefined) return undefined;
+  return {
+    id: "only-reader",
+    text: `The migration commits to Git, and ${row.judgement.found}. A server that gets the new values without a migration starts empty. A yes records a waiver.`,
+    question: "Is this the only cluster that reads those files?",
+    effect: { config: waiverValues(UNSEEN_READERS_CHECK, "Decided at the terminal", config, state.takenAt) },
   };
 }
 

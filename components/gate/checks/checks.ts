@@ -43,6 +43,7 @@ import { unsealerChecks } from "./workloads/unsealerChecks";
 import { workloadChecks } from "./workloads/workloadChecks";
 import { helmChecks } from "../deliveries/helm/helmChecks";
 import { editChecks } from "./editChecks";
+import { patchChecks } from "./git/patchChecks";
 import { sharingChecks } from "./git/sharingChecks";
 
 /** All checks. docs/checks.md is generated from this list. */
@@ -87,6 +88,7 @@ export const checks: readonly Check[] = [
   ...hardenChecks,
   ...accessChecks,
   ...sharingChecks,
+  ...patchChecks,
   ...admissionChecks,
   ...raftWriteChecks,
   ...successorChecks,

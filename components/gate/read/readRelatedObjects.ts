@@ -52,6 +52,9 @@ interface Raw {
 export function readRelatedObjects(reader: Reader, { releaseObject, secretObject, configMap, parts }: Raw) {
   const helmMs = HELM_TIMEOUT_FACTOR * reader.timeoutMs;
   const storage = releaseObject.then((seen) => valueOr(seen, undefined)?.helmRecord?.namespace);
+  const values = releaseObject.then((seen) =>
+    seen.known ? seen.value && effectiveValues(seen.value) : undefined,
+  );
   return {
     ...readFlux(reader, releaseObject),
     delivery: reader.read("the tool that applies the chart", (kube) => readDelivery(kube, reader.config)),
@@ -74,14 +77,14 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     monitoring: readMonitoring(reader),
     isAlertNameTaken: readAlertNameTaken(reader),
     ruleSelections: readRuleSelections(reader),
-    checkout: Promise.all([releaseObject, configMap]).then(([seen, map]) =>
+    checkout: Promise.all([releaseObject, configMap]).then(async ([seen, map]) =>
       readGit(reader, {
-        values: effectiveValues(valueOr(seen, undefined) ?? { values: {} }),
+        values: await values,
         referred: valueOr(seen, undefined)?.merged?.referred,
         config: textAt(valueOr(map, undefined), "data", CONFIG_KEY),
       }),
     ),
-    sharing: readSharing(reader),
+    sharing: readSharing(reader, values),
     gitKey: readKeyInGit(reader, secretObject),
     pgpProblems: Promise.resolve(known(readPgpKeys(reader.config.harden?.shares?.pgpKeys ?? []).faults)),
     wantedSeal: observe("the files that the config key harden.seal names", reader.timeoutMs, () =>

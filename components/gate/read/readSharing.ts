@@ -5,6 +5,10 @@ import { migrationMethod } from "../../config/migrationMethod";
 import { LandRefusal } from "../../run/landRefusal";
 import { known, notKnown, type Observed } from "./observed";
 import type { Reader } from "./reader";
+import type { MigrationConfig } from "../../config/configSchema";
+import { hardenedValues, wholePaths } from "../../openbao/config/hardenedValues";
+import { ServerConfigError } from "../../openbao/config/hclTokens";
+import { readSeal } from "../../steps/harden/wantedSeal";
 
 /** The timeout for the search, as a multiple of the normal read timeout, because it may parse a large repository. */
 const SEARCH_TIMEOUT_FACTOR = 12;
@@ -15,10 +19,15 @@ export interface SharingView extends FileSharing {
   readonly owner?: { readonly namespace: string; readonly name: string };
   /** The name of the Argo CD Application that applies the chart. */
   readonly application?: string;
+  /** The paths of the Helm values that the configured stage harden changes. */
+  readonly hardenedPaths: readonly (readonly (string | number)[])[];
 }
 
-/** Searches the checkout. Returns undefined if the config names none. */
-export async function readSharing(reader: Reader): Promise<Observed<SharingView | undefined>> {
+/** Searches the checkout. Returns undefined if the config names none. `values` are the Helm values of the release. */
+export async function readSharing(
+  reader: Reader,
+  values: Promise<object | undefined>,
+): Promise<Observed<SharingView | undefined>> {
   const { config } = reader;
   const { git, replicas } = config;
   if (git === undefined) return known(undefined);
@@ -31,8 +40,10 @@ export async function readSharing(reader: Reader): Promise<Observed<SharingView 
       const isFlux = textAt(here.owner, "kind") === "Kustomization";
       const owner = isFlux && namespace !== undefined && name !== undefined ? { namespace, name } : undefined;
       const application = isFlux ? undefined : name;
+      const hardenedPaths = pathsToHarden(config, (await values) ?? {});
       return findSharedFiles(paths, here).then(
-        (sharing) => known({ ...sharing, ...(owner && { owner }), ...(application && { application }) }),
+        (sharing) =>
+          known({ ...sharing, hardenedPaths, ...(owner && { owner }), ...(application && { application }) }),
         (error: unknown) => {
           if (error instanceof LandRefusal) return notKnown(error.message);
           throw error;
@@ -42,4 +53,15 @@ export async function readSharing(reader: Reader): Promise<Observed<SharingView 
     SEARCH_TIMEOUT_FACTOR * reader.timeoutMs,
   );
   return seen.known ? seen.value : seen;
+}
+
+function pathsToHarden(config: MigrationConfig, values: object): SharingView["hardenedPaths"] {
+  try {
+    const wanted = readSeal(config);
+    return wanted === undefined ? [] : wholePaths(hardenedValues(values, wanted));
+  } catch (error) {
+    // Stage harden refuses this by itself.
+    if (error instanceof ServerConfigError) return [];
+    throw error;
+  }
 }

@@ -17,6 +17,8 @@ import type { ClusterState } from "../../read/clusterState";
 import { amount } from "../../../text/text";
 import { docsPath, git, kubectl } from "../../../config/commands";
 import { askToSet } from "../../../config/remedy";
+import { hasLanded } from "../../derived/progress";
+import { blockOnlyCutover } from "../git/dueCommits";
 
 /** Checks for a concurrent run, the user's Kubernetes permissions, and the Git checkout. */
 export const accessChecks: readonly Check[] = [
@@ -117,17 +119,10 @@ export const accessChecks: readonly Check[] = [
           const absent = files.filter((file) => file.state !== "file");
           if (absent.length === 0 && refused !== undefined)
             return fail(refused.why, expected, refused.remedy);
-          const problems = [
-            ...absent.map((file) => `${file.path}: ${PATH_PROBLEMS[file.state]}`),
-            ...(refused === undefined ? [] : [refused.why]),
-          ];
+          const problems = [...absent.map(describeFile), ...(refused === undefined ? [] : [refused.why])];
           // If some of the files are there, the checkout's folder is the right one.
           if (absent.length > 0 && absent.length < files.length)
-            return fail(
-              shortList(problems),
-              expected,
-              "Commit a regular file at that path, or pull the commit that adds it. If the path is wrong, correct it in the config key git, where it is relative to the checkout.",
-            );
+            return fail(shortList(problems), expected, COMMIT_THE_FILE);
           return failIfAny(problems, amount(files.length, "file"), expected);
         },
       ),
@@ -143,15 +138,29 @@ export const accessChecks: readonly Check[] = [
       ids: ["F69"],
       loss: "stage land will be unable to edit these files after the migration, so Git will still have the Helm values for one server",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
-    examines: "whether stage land can edit the files in the newest commit of the checkout",
-    judge: (state) =>
-      withCheckout(state, "files that stage land can edit", ({ folder, unfit }, expected) => {
-        if (folder !== "repository") return notApplicable("there is no repository");
-        return unfit === undefined ? pass("the files can be edited", expected) : fail(unfit, expected);
-      }),
-    remedy: "Change the file as the finding says, and commit it. You have time until stage land.",
+    examines:
+      "whether stage land can edit the files in the newest commit of the checkout, and gets the cluster's server config from them",
+    judge(state, config) {
+      if (hasLanded(state)) return notApplicable("stage land is done");
+      const judgement = withCheckout(
+        state,
+        "files that stage land can edit",
+        ({ folder, files, unfit }, expected) => {
+          if (folder !== "repository") return notApplicable("there is no repository");
+          const absent = files.filter((file) => file.state !== "file");
+          if (absent.length === 0)
+            return unfit === undefined ? pass("the files can be edited", expected) : fail(unfit, expected);
+          if (reaches(config.stage, "land"))
+            return notApplicable("the check git-checkout reports the missing files");
+          return fail(shortList(absent.map(describeFile)), expected, COMMIT_THE_FILE);
+        },
+      );
+      return blockOnlyCutover(judgement, state, config);
+    },
+    remedy:
+      "Do what the finding says. Otherwise stage land cannot finish, and the delivery stays paused after the cutover.",
   },
   {
     id: "git-clean",
@@ -176,6 +185,9 @@ export const accessChecks: readonly Check[] = [
   },
 ];
 
+const COMMIT_THE_FILE =
+  "Commit a regular file at that path, or pull the commit that adds it. If the path is wrong, correct it in the config key git, where it is relative to the checkout.";
+
 const PATH_PROBLEMS: Readonly<Record<string, string>> = {
   missing: "missing",
   "not-a-folder": "not a folder",
@@ -185,6 +197,10 @@ const PATH_PROBLEMS: Readonly<Record<string, string>> = {
 };
 
 type Checkout = NonNullable<Extract<ClusterState["checkout"], { known: true }>["value"]>;
+
+function describeFile({ path, state }: Checkout["files"][number]): string {
+  return `${path}: ${PATH_PROBLEMS[state]}`;
+}
 
 function withCheckout(
   { checkout }: ClusterState,

@@ -101,24 +101,22 @@ export const fluxUpgradeChecks: readonly Check[] = [
     stage: "cutover",
     hazard: {
       ids: ["I1", "I35"],
-      loss: "these objects keep the values from before the migration, which take effect again if somebody removes the new values from the HelmRelease",
+      loss: "the migration works with a part of the Helm values, and could copy a credential out of a Secret, or write values that these objects override",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
-    examines: "the objects in spec.valuesFrom of the HelmRelease, merged as Flux merges them",
-    judge: withFlux(({ release }, config) => {
-      const expected = `readable valuesFrom objects that set neither ${VALUES.standalone} nor ${VALUES.ha}`;
-      return judgeExisting(release, "the release", expected, ({ valuesFrom, unread, referred }) => {
-        if (unread.length > 0) return fail(`not read: ${shortList(unread)}`, expected);
-        if (referred.length === 0) return pass(shortList(valuesFrom) || "no valuesFrom", expected);
-        const file = config.git?.patch ?? config.git?.helmRelease ?? "the HelmRelease's file";
-        return fail(
-          `${shortList(valuesFrom)} has ${referred.join(" and ")}. Stage land writes the change into spec.values of ${file}, which takes precedence`,
-          expected,
-        );
-      });
+    examines: "whether the objects in spec.valuesFrom of the HelmRelease can be read",
+    judge: withFlux((state) => {
+      const expected = "readable valuesFrom objects";
+      if (hasLeftOldStore(state)) return notApplicable("the cutover has begun");
+      return judgeExisting(state.release, "the release", expected, ({ valuesFrom, unread }) =>
+        unread.length > 0
+          ? fail(`not read: ${shortList(unread)}`, expected)
+          : pass(shortList(valuesFrom) || "no valuesFrom", expected),
+      );
     }),
-    remedy: `If an object was not read, create it or ask for permission to read it. Otherwise there is nothing to do before the migration. After stage land, remove ${VALUES.standalone} and ${VALUES.ha} from the source of these objects.`,
+    remedy:
+      "Create or correct the object, or ask for permission to read it. If it is not needed, remove it from spec.valuesFrom.",
   },
   {
     id: "values-from-secret",

@@ -8,7 +8,7 @@ import { isFromGit, takenFrom, fieldConflicts, describeConflict } from "../../..
 import { listAt, numberAt, textAt, booleanAt, at } from "../../../cluster/fields";
 import { referenceName } from "../../../release/flux/valuesFrom";
 import { clean } from "../../../text/text";
-import { MODE_SECTIONS, OWNED_VALUES } from "../../../chart/modes";
+import { OWNED_VALUES } from "../../../chart/modes";
 import { valueIn, VALUES } from "../../../chart/values";
 
 /** The facts about a release that only a Flux HelmRelease has. With another delivery, each has its default. */
@@ -24,8 +24,6 @@ export interface HelmReleaseView {
   readonly valuesFrom: readonly string[];
   /** The objects of spec.valuesFrom that could not be read, each with the reason. */
   readonly unread: readonly string[];
-  /** The sections of the chart's modes that spec.valuesFrom sets. The migration changes them. */
-  readonly referred: readonly string[];
   /**
    * The Helm values that this program writes, but that an entry of spec.valuesFrom overrides through its
    * targetPath.
@@ -96,13 +94,12 @@ function hasSecretConfig({ values, merged }: Release, { spec }: HelmRelease): bo
   return hasSecret && !isOwn && containsCredential(config);
 }
 
-function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "referred" | "overridden"> {
-  if (merged === undefined) return { unread: [], referred: [], overridden: [] };
+function referredView({ merged }: Release): Pick<HelmReleaseView, "unread" | "overridden"> {
+  if (merged === undefined) return { unread: [], overridden: [] };
   const isWritten = (path: readonly (string | number)[]) =>
     OWNED_VALUES.some((own) => own.every((key, depth) => depth >= path.length || path[depth] === key));
   return {
     unread: merged.unread,
-    referred: MODE_SECTIONS.filter((name) => valueIn(merged.referred, name) !== undefined),
     overridden: merged.placed
       .filter(({ path }) => isWritten(path))
       .map(({ by, path }) => clean(`${by} at ${path.join(".")}`)),

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { CommitTree } from "../../../../components/checkout/readers/commitTree";
 import { findReaders, type ThisCluster } from "../../../../components/checkout/readers/findReaders";
 import {
@@ -88,8 +88,10 @@ describe("the search for other installations that read a file through Kustomize"
       }),
       "apps/overlays/staging/json.yaml": "- op: remove\n",
     };
-    assert.deepEqual(await readersOf(FILE, files, live(OWNER)), {
+    const { levels: _levels, ...found } = await readersOf(FILE, files, live(OWNER));
+    assert.deepEqual(found, {
       file: FILE,
+      doubts: [],
       others: [PRODUCTION_OVERLAY],
       isOwnUnknown: false,
       isReadHere: true,
@@ -141,6 +143,20 @@ describe("the search for other installations that read a file through Kustomize"
     const files = { ...STAGING, ...kustomize("apps/overlays/production", ["../staging"]) };
     await assertOthers([PRODUCTION_OVERLAY], files, live(OWNER));
     await assertOthers([STAGING_OVERLAY], STAGING, live(flux("apps", "apps/base")));
+  });
+
+  for (const folder of ["apps/overlays/shared", "apps/shared", "apps/overlays/common"])
+    it(`reports the overlay ${folder}, because a cluster can have that name`, async () => {
+      const files = { ...STAGING, ...kustomize(folder, [posix.relative(folder, "apps/base")]) };
+      await assertOthers([`the overlay ${folder}`], files, live(OWNER));
+    });
+
+  it("ignores a shared layer between the base and this cluster's overlay", async () => {
+    const layers = {
+      ...kustomize("apps/shared", ["../base"]),
+      ...kustomize("apps/overlays/staging", ["../../shared"]),
+    };
+    await assertOthers([], { ...BASE, ...layers }, live(OWNER));
   });
 
   it("reports an overlay that is beside the base in a folder named components", async () => {

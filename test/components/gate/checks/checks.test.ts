@@ -32,6 +32,7 @@ const onDisk = [
   "git-clean",
   "git-landing",
   "shared-files",
+  "unseen-readers",
   "patch-applied",
   "key-copies",
   "key-copies-generation",

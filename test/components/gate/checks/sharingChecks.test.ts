@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { stringify } from "yaml";
 import { parseConfig } from "../../../../components/config/readConfig";
+import { decisionsOf } from "../../../../components/gate/approval/decisions";
+import { patchChecks } from "../../../../components/gate/checks/git/patchChecks";
 import { sharingChecks } from "../../../../components/gate/checks/git/sharingChecks";
 import { APPLICATION } from "../../../support/fakes/fakeArgoCd";
 import { argocdSource } from "../../../support/fixtures/argocdFixture";
@@ -11,6 +13,7 @@ import {
   journalOf,
   OWNER,
   raftFixtureAfter,
+  RELEASE,
   standaloneFixture,
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
@@ -42,12 +45,12 @@ async function judge({
   if (fixture.kube.peek(OWNER) !== undefined) fixture.patch(OWNER, fluxKustomization(path, "infra"));
   const { checkout } = overlayRepository(files);
   const values = { stage: "network", git: { checkout, helmRelease: BASE, ...git }, ...config };
-  const { report } = await fixture.gate(configOf(values), sharingChecks);
-  const [shared, patch] = ["shared-files", "patch-applied"].map((id) => {
-    const { outcome, judgement, remedy } = report.rows.find(({ check }) => check.id === id)!;
+  const gate = await fixture.gate(configOf(values), [...sharingChecks, ...patchChecks]);
+  const [shared, patch, unseen] = ["shared-files", "patch-applied", "unseen-readers"].map((id) => {
+    const { outcome, judgement, remedy } = gate.report.rows.find(({ check }) => check.id === id)!;
     return { outcome, found: judgement.found, remedy: printed(remedy) };
   });
-  return { shared: shared!, patch: patch! };
+  return { shared: shared!, patch: patch!, unseen: unseen!, decisions: decisionsOf(gate) };
 }
 
 /** Returns a cluster with three voters, whose journal ends with this entry of step land-git. */
@@ -73,8 +76,10 @@ describe("the check shared-files (F121)", () => {
   });
 
   it("passes for a repository with one cluster", async () => {
-    const { shared, patch } = await judge({ files: { "apps/production/kustomization.yaml": undefined } });
-    assert.deepEqual([shared.outcome, patch.outcome], ["PASS", "NONE"]);
+    const { shared, patch, unseen } = await judge({
+      files: { "apps/production/kustomization.yaml": undefined },
+    });
+    assert.deepEqual([shared.outcome, patch.outcome, unseen.outcome], ["PASS", "NONE", "NONE"]);
   });
 
   it("proposes the overlay's existing patch of the HelmRelease, if it has one", async () => {
@@ -256,7 +261,111 @@ describe("the check shared-files (F121)", () => {
   });
 });
 
+describe("the check unseen-readers (F121)", () => {
+  const files = {
+    "apps/production/kustomization.yaml": undefined,
+    "fleet/templates/bao.yaml":
+      "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata:\n  name: {{ .Values.env }}-bao\nspec:\n  path: apps/base\n",
+  };
+
+  it("asks the user once, and a yes records a waiver", async () => {
+    const { unseen, decisions } = await judge({ files });
+    assert.equal(unseen.outcome, "FAIL");
+    assert.match(unseen.found, /who else reads apps\/base\/release\.yaml: fleet\/templates\/bao\.yaml/);
+    assert.deepEqual(
+      decisions.map(({ id }) => id),
+      ["only-reader"],
+    );
+    assert.match(JSON.stringify(decisions[0]!.effect), /"waivers\[0\]\.check":"unseen-readers"/);
+    const answered = await judge({ files, config: { waivers: [{ ...WAIVER, check: "unseen-readers" }] } });
+    assert.deepEqual([answered.unseen.outcome, answered.decisions], ["WAIVED", []]);
+  });
+
+  it("still refuses a reader that is found after that answer", async () => {
+    const { shared } = await judge({ config: { waivers: [{ ...WAIVER, check: "unseen-readers" }] } });
+    assert.equal(shared.outcome, "FAIL");
+  });
+
+  it("does not ask about a patch to which the template cannot lead", async () => {
+    assert.equal((await judge({ files, git: { patch: PATCH } })).unseen.outcome, "NONE");
+  });
+
+  it("blocks only stage land after the cutover, and nothing after that stage", async () => {
+    const outcomeOf = async (done: "cutover" | "land", stage: string) =>
+      (await judge({ files, fixture: raftFixtureAfter(done), config: { stage } })).unseen.outcome;
+    assert.deepEqual(
+      [
+        await outcomeOf("cutover", "verify"),
+        await outcomeOf("cutover", "land"),
+        await outcomeOf("land", "land"),
+      ],
+      ["WARN", "FAIL", "NONE"],
+    );
+  });
+});
+
 describe("the check patch-applied (F69)", () => {
+  const patchWith = (server: object, name = "openbao") =>
+    stringify({
+      apiVersion: "helm.toolkit.fluxcd.io/v2",
+      kind: "HelmRelease",
+      metadata: { name },
+      spec: { values: { server } },
+    });
+  const NO_HA = patchWith({ ha: { enabled: false } });
+  const operation = {
+    target: { kind: "HelmRelease" },
+    patch: "[{ op: add, path: /spec/values/server/ha, value: {} }]",
+  };
+  const overlayWith = (fields: object, more: Files = {}): Files => ({
+    "apps/staging/kustomization.yaml": stringify({ resources: ["../base"], ...fields }),
+    [PATCH]: patchWith({}),
+    ...more,
+  });
+  const ours = { path: "openbao-raft-patch.yaml" };
+
+  for (const [title, fields, outcome] of [
+    ["a later patch that sets server.ha", { patches: [ours, { patch: NO_HA }] }, "FAIL"],
+    ["a later JSON patch that replaces server.ha", { patches: [ours, operation] }, "FAIL"],
+    ["patchesJson6902, which comes after a new entry", { patchesJson6902: [operation] }, "FAIL"],
+    ["an earlier patch that sets server.ha", { patches: [{ patch: NO_HA }, ours] }, "PASS"],
+    ["a patch that a new entry will follow", { patches: [{ patch: NO_HA }] }, "PASS"],
+    ["a later patch of other values", { patches: [ours, { patch: patchWith({ volumes: [] }) }] }, "PASS"],
+    [
+      "a later patch of another release",
+      { patches: [ours, { patch: patchWith({ ha: null }, "vault") }] },
+      "PASS",
+    ],
+  ] as const)
+    it(`${outcome === "FAIL" ? "refuses" : "accepts"} ${title}`, async () => {
+      const { patch } = await judge({ files: overlayWith(fields), git: { patch: PATCH } });
+      assert.equal(patch.outcome, outcome, patch.found);
+    });
+
+  it("refuses a patch in the Flux Kustomization that sets server.ha", async () => {
+    const fixture = standaloneFixture().patch(OWNER, { spec: { patches: [operation] } });
+    const { patch } = await judge({ fixture, git: { patch: PATCH } });
+    assert.match(patch.found, /^spec\.patches of Kustomization infra sets server\.ha\.enabled/);
+  });
+
+  it("proposes the overlay's patch as git.patch if it overrides the HelmRelease's file", async () => {
+    const { patch } = await judge({ files: overlayWith({ patches: [ours] }, { [PATCH]: NO_HA }) });
+    assert.equal(patch.outcome, "FAIL");
+    assert.ok(patch.remedy.includes(`git.patch ${PATCH}`), patch.remedy);
+  });
+
+  it("refuses stage harden if a later patch sets a list that it changes", async () => {
+    const volumes = [{ name: "key", secret: { secretName: "openbao-unseal" } }];
+    const fixture = raftFixtureAfter("land").patch(RELEASE, {
+      spec: { values: { server: { volumes, ha: { raft: { config: 'storage "raft" {}\n' } } } } },
+    });
+    const files = overlayWith({ patches: [ours, { patch: patchWith({ volumes }) }] });
+    const config = { stage: "harden", harden: { ...HARDEN, seal: { stanza: 'seal "static" {}' } } };
+    const { patch } = await judge({ fixture, files, git: { patch: PATCH }, config });
+    assert.equal(patch.outcome, "FAIL");
+    assert.match(patch.found, /^a patch in apps\/staging\/kustomization\.yaml sets server\.volumes/);
+  });
+
   const other = stringify({
     apiVersion: "argoproj.io/v1alpha1",
     kind: "Application",
@@ -267,7 +376,7 @@ describe("the check patch-applied (F69)", () => {
     },
   });
   for (const [title, valueFiles, manifest, outcome] of [
-    ["warns if the Application does not list git.values", [], undefined, "WARN"],
+    ["refuses the cutover if the Application does not list git.values", [], undefined, "FAIL"],
     ["passes if the Application lists git.values", ["../staging.yaml"], undefined, "PASS"],
     ["does not advise the Application to read another cluster's values file", [], other, "NONE"],
   ] as const) {
@@ -280,7 +389,12 @@ describe("the check patch-applied (F69)", () => {
         "other.yaml": manifest,
       };
       const git = { helmRelease: undefined, values: "staging.yaml" };
-      const { patch } = await judge({ fixture, files, git, config: { delivery: "argocd" } });
+      const { patch } = await judge({
+        fixture,
+        files,
+        git,
+        config: { delivery: "argocd", stage: "cutover" },
+      });
       assert.equal(patch.outcome, outcome, patch.found);
     });
   }

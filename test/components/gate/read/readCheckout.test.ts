@@ -34,10 +34,10 @@ describe("the gate's checks of the Git checkout (F69):", () => {
    * Returns the row of git-landing in stage network. @param config the server config that the chart has
    * rendered
    */
-  async function first(config?: string, more: object = {}) {
+  async function first(config?: string, more: object = {}, stage = "network") {
     const talos = { nodeSubnets: ["10.0.0.0/24"] };
     const files = { checkout: folder, helmRelease: "release.yaml", ...more };
-    const parsed = configOf({ stage: "network", talos, git: files });
+    const parsed = configOf({ stage, talos, git: files });
     const fixture = standaloneFixture();
     if (config !== undefined) {
       fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: null } } } } });
@@ -123,6 +123,23 @@ describe("the gate's checks of the Git checkout (F69):", () => {
     assert.match(row.judgement.found, /^release\.yaml: the file has no HelmRelease openbao/);
     commitWithoutConfig();
     assert.equal((await first()).judgement.found, "the files can be edited");
+  });
+
+  it("git-landing refuses the cutover for a file that stage land would refuse, or that is missing", async () => {
+    assert.equal((await first(undefined, {}, "cutover")).outcome, "FAIL");
+    const { outcome, judgement } = await first(undefined, { helmRelease: "typo.yaml" }, "cutover");
+    assert.deepEqual([outcome, judgement.found], ["FAIL", "typo.yaml: missing"]);
+  });
+
+  it("git-landing refuses the cutover if the file has another server config than the cluster", async () => {
+    writeFileSync(
+      join(folder, "release.yaml"),
+      HELM_RELEASE.replace('storage "file"', 'log_level = "trace"\n          $&'),
+    );
+    git("commit", "-qam", "release");
+    const { outcome, judgement } = await first(undefined, {}, "cutover");
+    assert.equal(outcome, "FAIL");
+    assert.match(judgement.found, /server\.standalone\.config in the cluster is not what this file has/);
   });
 
   it("git-landing warns, without printing it, of a credential in the running server config that stage land would commit", async () => {

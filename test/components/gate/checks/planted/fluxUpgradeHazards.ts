@@ -98,17 +98,6 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
     found: /^not read: ConfigMap\/extra \(missing\)$/,
   },
   {
-    check: "values-from",
-    title: "a ConfigMap in valuesFrom that still selects the standalone mode (I40)",
-    plant: (fixture) => {
-      fixture.patch(RELEASE, { spec: { valuesFrom: [{ kind: "ConfigMap", name: "values-7b9f2" }] } });
-      const values = "server:\n  standalone:\n    enabled: true\n";
-      fixture.kube.put(`${NS}/configmaps/values-7b9f2`, { data: { "values.yaml": values } });
-    },
-    found:
-      /^ConfigMap\/values-7b9f2 has server\.standalone\. Stage land writes the change into spec\.values of/,
-  },
-  {
     check: "values-written-win",
     title: "a replica count in valuesFrom whose targetPath overrides spec.values (I35)",
     plant: (fixture) => {
@@ -117,7 +106,6 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
       fixture.kube.put(`${NS}/secrets/size`, { data: { count: base64("3") } });
     },
     found: /^Secret\/size at server\.ha\.replicas$/,
-    beside: ["values-from"],
   },
   {
     check: "values-from-secret",
@@ -131,7 +119,6 @@ export const fluxUpgradeHazards: readonly PlantedHazard[] = [
       fixture.patch(RELEASE, { spec: { values: { server: { standalone: { config: null } } } } });
     },
     found: /comes from spec\.valuesFrom, and contains a credential$/,
-    beside: ["values-from"],
   },
   {
     check: "chart-other-parts",

@@ -1,0 +1,88 @@
+// Tells which stage still has to commit, and from when on a finding about those commits blocks a run.
+import { posix } from "node:path";
+import { VALUES_KEYS, type SharedFile } from "../../../checkout/sharedFiles";
+import { at } from "../../../cluster/fields";
+import { isEntryOf, lastDone } from "../../../cluster/journal";
+import { reaches, type MigrationConfig } from "../../../config/configSchema";
+import { hasLanded, hasLeftOldStore, migrationHasBegun } from "../../derived/progress";
+import type { ClusterState } from "../../read/clusterState";
+import { valueOr } from "../../read/observed";
+import type { SharingView } from "../../read/readSharing";
+import { judgeObserved, notApplicable, type Judgement } from "../check";
+
+export type CommittingStage = "land" | "harden";
+type CommittedFile = Pick<SharedFile, "key" | "file">;
+
+/** Returns the stage whose commits have not been applied yet, if there is one. */
+export function dueCommits(
+  state: ClusterState,
+  { harden, stage }: MigrationConfig,
+): CommittingStage | undefined {
+  if (!hasLanded(state)) return "land";
+  const changesValues = stage === "harden" && (harden?.seal ?? harden?.shares) !== undefined;
+  const isDone = valueOr(state.journal, []).some(isEntryOf("seal-values", "done", "found"));
+  return changesValues && !isDone ? "harden" : undefined;
+}
+
+/**
+ * A finding blocks from the first stage on, because Git is easiest to change before the cutover pauses the delivery.
+ * After that, and if the search has failed, it blocks only the stage that commits.
+ */
+export function warnUntilDue(
+  judgement: Judgement,
+  state: ClusterState,
+  { stage }: MigrationConfig,
+  due: CommittingStage,
+): Judgement {
+  const isUnknown = judgement.verdict === "unknown";
+  const mayWait = (migrationHasBegun(state) || isUnknown) && !reaches(stage, due);
+  return mayWait || (isUnknown && awaitsMerge(state, due, []))
+    ? { ...judgement, isOnlyWarning: true }
+    : judgement;
+}
+
+/** For what stage land refuses by itself. It blocks only a run that would begin the cutover, and warns in all others. */
+export function blockOnlyCutover(
+  judgement: Judgement,
+  state: ClusterState,
+  { stage }: MigrationConfig,
+): Judgement {
+  return reaches(stage, "cutover") && !hasLeftOldStore(state)
+    ? judgement
+    : { ...judgement, isOnlyWarning: true };
+}
+
+/** Returns true if an earlier run has already committed to these files, and only the merge is left. */
+export function awaitsMerge(
+  state: ClusterState,
+  stage: CommittingStage,
+  shared: readonly CommittedFile[],
+): boolean {
+  const journal = valueOr(state.journal, []);
+  if (stage === "harden")
+    return journal.some((entry) => at(entry, "observed", "merge", "stage") === "harden");
+  const { branch, files } = lastDone(journal, "land-git")?.observed ?? {};
+  // Releases up to 1.4.0 have not recorded the files.
+  const isWritten = ({ key, file }: CommittedFile): boolean =>
+    !Array.isArray(files) ||
+    key === "keySecret" ||
+    files.some((one) => posix.normalize(String(one)) === file);
+  return branch !== undefined && shared.every(isWritten);
+}
+
+export function hasValues({ key }: CommittedFile): boolean {
+  return VALUES_KEYS.some((one) => one === key);
+}
+
+export function withSharing(
+  state: ClusterState,
+  expected: string,
+  judge: (view: SharingView) => Judgement,
+): Judgement {
+  // The check git-checkout reports a folder that is not a repository.
+  if (state.checkout.known && state.checkout.value?.folder !== "repository")
+    return notApplicable("there is no repository");
+  return judgeObserved(state.sharing, expected, (view) =>
+    view === undefined ? notApplicable("there is no repository") : judge(view),
+  );
+}
