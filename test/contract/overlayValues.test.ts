@@ -12,7 +12,7 @@ import { editedValues, hardenedValues } from "../../components/openbao/config/ha
 import { sealStanza } from "../../components/openbao/config/sealStanza";
 import { hardenedRelease } from "../../components/release/values/hardenedRelease";
 import { merged } from "../../components/release/values/mergeValues";
-import { toolPath } from "../../rehearsal/tools/tools";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
 import { BASE, overlayRepository, SERVER } from "../support/fixtures/overlayRepository";
 
 /* The real Kustomize renders an overlay whose earlier patch changes the values, before and after the commits. */
@@ -69,7 +69,8 @@ function overlay(server: object, { base = SERVER as object, patch = PATCH as str
 }
 
 describe("the commits for an overlay with an earlier patch", function () {
-  this.timeout(60_000);
+  this.timeout(120_000);
+  before(() => ensureTools(console.log, ["kubectl"]));
   const sealed = (seal = SEAL) => ({ standalone: { config: SERVER.standalone.config + seal } });
 
   it("give the cluster exactly its values in stage land, with the seal from that patch", async () => {

@@ -6,7 +6,7 @@ import { parse } from "yaml";
 import { yamlEdit } from "../../components/checkout/yamlEdit";
 import { helmText } from "../../components/release/values/helmText";
 import { toYaml } from "../../components/text/toYaml";
-import { toolPath } from "../../rehearsal/tools/tools";
+import { ensureTools, toolPath } from "../../rehearsal/tools/tools";
 import { tempFolder } from "../support/tempFolder";
 
 /* The real Helm and Kustomize read the strings that this program writes. No cluster is contacted. */
@@ -38,6 +38,7 @@ function readByHelm(text: string): unknown {
 }
 
 describe("the strings in the YAML that this program writes", () => {
+  before(() => ensureTools(console.log, ["helm", "kubectl"]));
   const edits = Object.entries(VALUES).map(([key, value]) => ({ path: [key], value }));
   for (const [title, write] of Object.entries({
     "a values file": () => toYaml(VALUES),
