@@ -40,7 +40,7 @@ describe("advice that changes Helm values", () => {
   it("prints YAML values only from the source files in the table PRINTED, whose advice a contract test renders with the chart", () => {
     // The spec of an object, a list, and the copy of a monitor are no Helm values.
     const prints =
-      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(stringify\((?!\{ spec|\[|copyForAll)/g;
+      /\b(?:serverValues|wholeSecurityContext)\(|["'`](?:server|ui|global):(?:["'`\n]|\\n)|snippetOf\(toYaml\((?!\{ spec|\[|copyForAll)/g;
     const places = filesIn("components", ".ts")
       .filter(([file]) => file !== "components/gate/checks/shared/valuesRemedy.ts")
       .flatMap(([file, text]) => (text.match(prints) ?? []).map(() => file));
