@@ -44,10 +44,15 @@ import { StageChain } from "./components/stages/stageChain";
  */
 async function plan() {
   const configured = readConfig();
-  for (const warning of ignoreSensitiveFiles([readableConfig(configured)])) await pulumi.log.warn(warning);
+  const gitWarnings = ignoreSensitiveFiles([readableConfig(configured)]);
+  for (const warning of gitWarnings) await pulumi.log.warn(warning);
   // The gate only reads the cluster. It reports all findings at once, before the first resource is declared.
   const gate = await passGate(configured);
   const { config, state, kube, journal } = gate;
+  // The gate gives backup.file its default, which depends on the cluster.
+  const isDefaultFile = config.backup?.file !== readableConfig(configured).backup?.file;
+  for (const warning of isDefaultFile ? ignoreSensitiveFiles([config]) : [])
+    if (!gitWarnings.includes(warning)) await pulumi.log.warn(warning);
   const target = targetOf(gate);
   exportEarly({ target });
   // `journal` contains the entries since the last rollback, and `history` all entries since the first run.

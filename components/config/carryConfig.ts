@@ -38,7 +38,9 @@ export const snapshotSchema = z.strictObject({
 export const backupSchema = z.strictObject({
   file: localPath
     .optional()
-    .describe("file on this machine to which stage backup saves a copy of the file storage, with mode 0600"),
+    .describe(
+      "file on this machine to which stage backup saves a copy of the file storage, with mode 0600; default: openbao-backup.RELEASE-ID.tar.gz in the project folder, unless check backup-off-volume is waived",
+    ),
   snapshotFile: localPath
     .optional()
     .describe(

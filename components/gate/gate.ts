@@ -5,6 +5,7 @@ import { type KubeReader, kubeReader } from "../cluster/kubeClient";
 import { grpcDebugWarning } from "../local/nodeEnvironment";
 import { outlastLease } from "./abandonedLease";
 import type { Row } from "./checks/check";
+import { withDefaultBackup } from "./derived/defaultBackup";
 import { evaluate, type Gate } from "./evaluate";
 import { valueOr } from "./read/observed";
 import { bindPlan, boundPlanFile, noteRefusal } from "./approval/boundPlan";
@@ -79,7 +80,8 @@ export async function runGate(result: ConfigResult, access?: ClusterAccess): Pro
     const hasWaited =
       used.kube && used.now === undefined && (await outlastLease(used.kube, config.namespace, first));
     const state = hasWaited === true ? await readClusterState(config, used) : first;
-    return { ...evaluate(result, config, state, undefined, finalStage(config)), ...(kube && { kube }) };
+    const gate = evaluate(result, withDefaultBackup(config, state), state, undefined, finalStage(config));
+    return { ...gate, ...(kube && { kube }) };
   };
   if (access !== undefined) return judge(access, access.kube);
   let lastTarget: ReturnType<typeof readStackTarget> | undefined;

@@ -119,7 +119,10 @@ for (const commit of recordedCommits())
         const work = await stepsWithWork(cluster, resources, record);
         const finished = work.filter((step) => entries.some(isEntryOf(step, "done", "found")));
         assert.deepEqual(finished, [], "a finished step would act again");
-        assert.equal(work.join(" "), WORK[commit]?.[point] ?? INTERRUPTED[point] ?? "");
+        // A stack that names no backup file gets one by default, as long as its old server still runs.
+        const getsBackup = point === "backup" && !entries.some(isEntryOf("backup-file"));
+        const expected = [WORK[commit]?.[point] ?? INTERRUPTED[point] ?? [], getsBackup ? "backup-file" : []];
+        assert.equal(work.join(" "), expected.flat().join(" "));
         assert.equal(cluster.commits(), commits, "step land-git has made a new commit");
       });
   });

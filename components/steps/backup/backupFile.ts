@@ -93,7 +93,7 @@ async function fetchCopy(ctx: StepContext, draft: string): Promise<void> {
   const ended = runJob(ctx, job, (line) => void (sender ??= announcedSender(line))).then((result) =>
     throwUnlessSucceeded(result, {
       22: [
-        "the backup copy from step file-copy is no longer on the volume. Remove backup.file from the config, and take a VolumeSnapshot instead",
+        "the backup copy from step file-copy is no longer on the volume. Take a VolumeSnapshot instead, remove backup.file from the config, and waive check backup-off-volume",
         "F83",
       ],
       29: MISSING_TOOL,

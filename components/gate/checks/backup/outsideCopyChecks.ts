@@ -1,6 +1,7 @@
 import { lastDone } from "../../../cluster/journal";
 import { reaches } from "../../../config/configSchema";
 import { lastVerifiedSnapshot } from "../../../run/provedSnapshot";
+import { BACKUP_FILE_CHECK } from "../../derived/defaultBackup";
 import { hasLeftOldStore } from "../../derived/progress";
 import { valueOr } from "../../read/observed";
 import { fail, judgeObserved, notApplicable, pass, type Check } from "../check";
@@ -11,23 +12,22 @@ import { isDone, phaseOf } from "../../../run/phase";
 /** Checks that a backup exists outside the cluster's volumes, both before and after the migration. */
 export const outsideCopyChecks: readonly Check[] = [
   {
-    id: "backup-off-volume",
+    id: BACKUP_FILE_CHECK,
     // This check applies to every stage, not only to stage backup, because the user can still fix the problem
     // between that stage and the cutover.
     stage: "every",
     hazard: { ids: ["F89"], loss: "if that one disk fails, both the store and its only backup are lost" },
     severity: "warn",
     waivable: true,
-    examines: "the config key backup.file, the journal, and Velero's Backups",
+    examines:
+      "the config key backup.file, and the journal. That key has a default, which only a waiver of this check turns off",
     judge: (state, { backup }) => {
-      const expected = "a file in openbao-migration:backup.file, or a Velero Backup";
+      const expected = "a file in openbao-migration:backup.file";
       if (!state.method.fromFileStorage)
         return notApplicable("this migration method makes no copy on the volume");
       if (hasLeftOldStore(state)) return notApplicable("the cutover has already begun");
       const file = backup?.file ?? lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
       if (file !== undefined) return pass(file, expected);
-      // Check velero-backup examines the Velero backup, and blocks the cutover if there is none.
-      if (valueOr(state.velero, undefined) !== undefined) return pass("Velero is installed", expected);
       return fail("the copy that stage backup makes is stored only on the server's own volume", expected);
     },
     remedy: [

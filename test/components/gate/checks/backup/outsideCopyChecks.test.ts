@@ -34,9 +34,8 @@ function journal(...steps: string[]) {
 
 describe("the check backup-off-volume, which warns if no backup is stored outside the server's volume (hazard F38),", () => {
   for (const [verdict, title, values, state] of [
-    ["fail", "with neither a backup file nor Velero", {}, {}],
+    ["fail", "without a backup file", {}, {}],
     ["pass", "with a backup file", { backup: { file: "a.tar.gz" } }, {}],
-    ["pass", "with Velero", {}, { velero: known([]) }],
   ] as const)
     it(`gives the verdict ${verdict} ${title}`, async () =>
       assert.equal((await judged("backup-off-volume", values, state)).verdict, verdict));

@@ -1,0 +1,23 @@
+// Gives a migration from file storage a backup on this machine, even if its config names none.
+import { lastDone } from "../../cluster/journal";
+import type { MigrationConfig } from "../../config/configSchema";
+import type { ClusterState } from "../read/clusterState";
+import { valueOr } from "../read/observed";
+import { hasLeftOldStore } from "./progress";
+
+/** A waiver of this check turns the default off. */
+export const BACKUP_FILE_CHECK = "backup-off-volume";
+
+/**
+ * Returns the config with a default for `backup.file`, in the project folder. The name belongs to one server, because
+ * several stacks can share that folder. A migration that has stopped its old server without the file gets no new step.
+ */
+export function withDefaultBackup(config: MigrationConfig, state: ClusterState): MigrationConfig {
+  const isDeclined = config.waivers.some(({ check }) => check === BACKUP_FILE_CHECK);
+  if (config.backup?.file !== undefined || !state.method.fromFileStorage || isDeclined) return config;
+  const uid = valueOr(state.namespace, undefined)?.uid ?? "";
+  const file = `openbao-backup.${config.release}-${uid.replace(/\W/g, "").slice(0, 8)}.tar.gz`;
+  const saved = lastDone(valueOr(state.journal, []), "backup-file")?.observed.file;
+  const isDue = saved === undefined ? !hasLeftOldStore(state) : saved === file;
+  return isDue ? { ...config, backup: { ...config.backup, file } } : config;
+}
