@@ -51,7 +51,7 @@ const CAPABILITIES = [
   {
     from: "/podCommand$",
     names: ["runInContainer"],
-    files: ["server/hangingHook.ts", "server/volumeStores.ts"],
+    files: ["server/hangingHook.ts", "server/reviewerTokens.ts", "server/volumeStores.ts"],
   },
   { from: "/hangingHook$", names: ["endHangingHooks"], files: ["server/podControl.ts"] },
   {

@@ -38,6 +38,9 @@ export const OWN_FILES_CHECK = "files-on-volume";
 /** The id of the gate's check that the server can start on its file storage, which a rollback repeats before the stop. */
 export const WAY_BACK_CHECK = "rollback-version";
 
+/** The id of the gate's check for a token_reviewer_jwt that ends with the server's pod, which step inventory-cutover repeats. */
+export const REVIEWER_TOKEN_CHECK = "reviewer-token";
+
 interface Field<Schema extends z.ZodType = z.ZodType> {
   readonly schema: Schema;
   /** Takes the field's value from the config. A field without this function gets its value from the gate or the plan. */
@@ -154,6 +157,7 @@ const DECLARABLE = {
   nextStartWaived: waived(NEXT_START_CHECK),
   followerNodesWaived: waived(FOLLOWER_NODES_CHECK),
   ownFilesWaived: waived(OWN_FILES_CHECK),
+  reviewerTokenWaived: waived(REVIEWER_TOKEN_CHECK),
   wayBackWaived: waived(WAY_BACK_CHECK),
   discardEdits: field(texts, (config) => config.discardEdits),
   git: field(gitSchema.optional(), (config) => config.git),

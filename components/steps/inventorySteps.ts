@@ -38,7 +38,7 @@ import { NOTE } from "../run/stepEvents";
 
 const COMPARISON_READS = ["volatile", "accepted", "strict", "namesFile"] as const;
 
-type InventoryStep = Extract<StepId, `inventory-${string}`>;
+export type InventoryStep = Extract<StepId, `inventory-${string}`>;
 type CompareStep = Extract<StepId, `compare-${string}`>;
 
 /**

@@ -663,4 +663,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "On Raft, the chart's ServiceMonitor scrapes only the active server, so no alert fires for a sealed one.",
     "Add a monitor that selects every server: docs/day-after.md#monitoring.",
   ],
+  I55: [
+    "Kubernetes auth may have the token of the server's own pod as its token_reviewer_jwt. Every login then fails once that pod is replaced.",
+    "Write the mount's config again without the token: docs/raft-differences.md#kubernetes-auth.",
+  ],
 };

@@ -19,6 +19,7 @@ import { gitKeyChecks } from "./keys/gitKeyChecks";
 import { hardenChecks } from "./keys/hardenChecks";
 import { keyChecks } from "./keys/keyChecks";
 import { nameChecks } from "./cluster/nameChecks";
+import { loginChecks } from "./server/loginChecks";
 import { neighbourChecks } from "./cluster/neighbourChecks";
 import { networkChecks } from "./raft/networkChecks";
 import { outsideCopyChecks } from "./backup/outsideCopyChecks";
@@ -56,6 +57,7 @@ export const checks: readonly Check[] = [
   ...methodChecks,
   ...versionChecks,
   ...configChecks,
+  ...loginChecks,
   ...keyChecks,
   ...tokenChecks,
   ...gitKeyChecks,

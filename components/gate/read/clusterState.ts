@@ -154,6 +154,8 @@ export interface ClusterState extends FluxState {
   readonly leasingMounts: Observed<readonly string[] | undefined>;
   /** The mounts that behave differently on Raft. After the cutover, only the transit mounts are examined. */
   readonly affectedMounts: Observed<AffectedMounts>;
+  /** The mounts of Kubernetes auth whose token_reviewer_jwt may be the token of the server's pod. */
+  readonly podTokenMounts: Observed<readonly string[]>;
   readonly services: Observed<readonly ServiceView[]>;
   readonly activeEndpoints: Observed<EndpointsView>;
   readonly budgets: Observed<readonly BudgetView[]>;
@@ -304,7 +306,7 @@ export async function readClusterState(
   const surroundings = readRelatedObjects(reader, cluster);
   const nodes = readNodes(reader, cluster.pods);
   const { objects: claimObjects, ...claims } = readClaims(reader);
-  const servers = readServers(reader, cluster.pods, cluster.secretObject, access);
+  const servers = readServers(reader, cluster.pods, cluster.secretObject, access, cluster.set);
   const admission = readAdmission(reader, { set: cluster.set, nodes: nodes.objects, pods: cluster.pods });
   const rehearsal = observe("the rehearsal's evidence", reader.timeoutMs, async () => access.rehearsal?.());
   const parts: Pending<Part> = {

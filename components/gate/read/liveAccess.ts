@@ -6,6 +6,7 @@ import { clean } from "../../text/text";
 import type { MigrationConfig } from "../../config/configSchema";
 import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
 import { locateRelease, renderedName } from "../../release/locateRelease";
+import { fileSizes } from "../../server/reviewerTokens";
 import { volumeSearch } from "../../server/volumeStores";
 import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
@@ -49,7 +50,13 @@ export async function withLiveAccess<T>(
   };
   try {
     await awaitCredentials(kube.config);
-    return await read({ kube, openBao, provenServer, searchVolume: volumeSearch(kube) });
+    return await read({
+      kube,
+      openBao,
+      provenServer,
+      searchVolume: volumeSearch(kube),
+      fileSizes: fileSizes(kube),
+    });
   } finally {
     for (const one of [kube, ...servers.values(), ...proven]) one.close();
   }

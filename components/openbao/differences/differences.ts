@@ -12,7 +12,6 @@ export const DIFFERENCES_TITLE = "What Raft means for your mounts";
 /** The effect and the cure of each difference, the most harmful one first. The journal stores the ids. */
 const TEXTS = {
   "transit-cache": `With the cache on, one failed request can lose a key, and all that it encrypts afterwards. The cure is ${DISABLE_CACHE_LINE} in the server config.`,
-  "reviewer-token": `If token_reviewer_jwt is the token of the server's own pod, every login fails once that pod is replaced. Write the mount's config again without it before the cutover: ${docsPath(`${DIFFERENCES_PAGE}#kubernetes-auth`)}`,
   "forbidden-issuer": `The program's token may not write the issuer of identity tokens, so you would have to write it after the outage. To avoid that, give the token the rules for ${ISSUER_PATH} in ${docsPath("openbao-policy.hcl")} before the cutover.`,
   "stored-issuer":
     "The copy to Raft cannot keep the issuer of identity tokens, so the cutover writes it again directly after the unseal. Until then, normally for less than a second, identity tokens have the default issuer.",
@@ -35,7 +34,8 @@ const CURED_TRANSIT = {
   disabled: `Keep ${DISABLE_CACHE_LINE} in the server config, because with the cache one failed request can lose a key.`,
 } as const;
 
-export type DifferenceId = keyof typeof TEXTS;
+/** A stored token of Kubernetes auth has no text here, because a check of the gate reports it. */
+export type DifferenceId = keyof typeof TEXTS | "reviewer-token";
 
 /** The mounts that each difference concerns. A difference that concerns none is absent. */
 export type AffectedMounts = Readonly<Partial<Record<DifferenceId, MountSample>>>;
@@ -66,7 +66,7 @@ export function listDifferences(
   cache: CacheSetting | "added",
   copiesFiles = true,
 ): Difference[] {
-  return (Object.keys(TEXTS) as DifferenceId[]).flatMap((id) => {
+  return (Object.keys(TEXTS) as (keyof typeof TEXTS)[]).flatMap((id) => {
     const sample = copiesFiles || !OF_THE_COPY.includes(id) ? affected[id] : undefined;
     const isCured = id === "transit-cache" && (cache === "added" || cache === "disabled");
     return sample === undefined ? [] : { id, ...sample, text: isCured ? CURED_TRANSIT[cache] : TEXTS[id] };

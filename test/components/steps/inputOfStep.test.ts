@@ -58,6 +58,7 @@ const CHANGES: Record<keyof MigrationConfig, [value: unknown, field: InputField 
     [waiver("server-pod-admitted"), "nextPodWaived"],
     [waiver("next-pod-starts"), "nextStartWaived"],
     [waiver("nodes-for-replicas"), "followerNodesWaived"],
+    [waiver("reviewer-token"), "reviewerTokenWaived"],
     [waiver("rollback-version"), "wayBackWaived"],
     [waiver("reclaim-policy"), "none"],
   ],

@@ -12,6 +12,7 @@ import { nodeStatus, tokenView, type NodeStatus } from "./readOpenBao";
 import type { PodView } from "../../../cluster/readWorkload";
 import type { Reader } from "../reader";
 import { requireKeyFileToken } from "../../../openbao/keys/keySource";
+import { mountsWithPodToken, type FileSizes } from "../../../server/reviewerTokens";
 import type { Concealed, Credential } from "../../../openbao/keys/concealed";
 
 /**
@@ -26,6 +27,8 @@ export interface ServerClients {
   readonly openBao: (pod: string) => StatusClient;
   /** Returns a client that can send the token. @throws Refused if this is not the stack's namespace */
   readonly provenServer: (pod: string) => Promise<OpenBao>;
+  /** If this is omitted, every stored token of Kubernetes auth may be that of the server's pod. */
+  readonly fileSizes?: FileSizes;
 }
 
 /** The answers of the servers, by pod name. */
@@ -39,7 +42,8 @@ export function readServers(
   reader: Reader,
   pods: Promise<Observed<readonly PodView[]>>,
   secretObject: Promise<Observed<KeySecretObject | undefined>>,
-  { openBao, provenServer }: ServerClients,
+  { openBao, provenServer, fileSizes }: ServerClients,
+  set: Promise<Observed<unknown>>,
 ) {
   const servers = pods.then((seen) => readEach(reader, valueOr(seen, []), openBao));
   const active = activeWithToken(reader, servers, secretObject, provenServer);
@@ -57,22 +61,39 @@ export function readServers(
   const view = ask("the requests to OpenBao that need the token", (bao, token) =>
     tokenView(bao, token, reader.timeoutMs, finalSnapshot),
   );
+  // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
+  const affectedMounts = Promise.all([servers, view]).then(([answers]) => {
+    const isOnRaft = Object.values(answers).some((one) => one.known && one.value.seal.storageType === "raft");
+    const only =
+      isOnRaft && fromFileStorage
+        ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
+        : undefined;
+    return ask("OpenBao's mounts", (bao, token) =>
+      findAffectedMounts(bao, token, { only, seconds: reader.timeoutMs / 1000 }),
+    );
+  });
+  const podTokenMounts = affectedMounts.then(async (seen) => {
+    if (!seen.known) return seen;
+    if (seen.value["reviewer-token"] === undefined) return known<string[]>([]);
+    const [pod] = valueOr(await pods, []);
+    const answer = pod && (await servers)[pod.name];
+    const isOnFiles = answer?.known === true && answer.value.seal.storageType === "file";
+    const store =
+      pod && fileSizes && isOnFiles
+        ? {
+            sizes: fileSizes,
+            container: { namespace: reader.config.namespace, pod: pod.name, container: pod.container },
+            statefulSet: valueOr(await set, undefined),
+            timeoutMs: reader.timeoutMs,
+          }
+        : undefined;
+    return ask("the configs of Kubernetes auth", (bao, token) => mountsWithPodToken(bao, token, store));
+  });
   return {
     servers,
     token: view,
-    // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
-    affectedMounts: Promise.all([servers, view]).then(([answers]) => {
-      const isOnRaft = Object.values(answers).some(
-        (one) => one.known && one.value.seal.storageType === "raft",
-      );
-      const only =
-        isOnRaft && fromFileStorage
-          ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
-          : undefined;
-      return ask("OpenBao's mounts", (bao, token) =>
-        findAffectedMounts(bao, token, { only, seconds: reader.timeoutMs / 1000 }),
-      );
-    }),
+    affectedMounts,
+    podTokenMounts,
     leasingMounts: mindsLeases
       ? ask("the leases of OpenBao's secrets engines", leasingMounts)
       : Promise.resolve(known(undefined)),

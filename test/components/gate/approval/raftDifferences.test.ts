@@ -60,7 +60,7 @@ describe("the list of what behaves differently on Raft", () => {
       assert.doesNotMatch(changes, /disable_cache/);
     });
 
-  it("has three items, and blocks nothing, in the first preview of a store with KV mounts and Kubernetes auth", async () => {
+  it("has two items, and blocks nothing, in the first preview of a store with KV mounts and Kubernetes auth", async () => {
     const fixture = standaloneFixture();
     const kv = { type: "kv", options: { version: "2" } };
     fixture.servers["openbao-0"]!.data = {
@@ -69,11 +69,8 @@ describe("the list of what behaves differently on Raft", () => {
       "GET /v1/auth/k8s/config": { token_reviewer_jwt_set: true },
     };
     const { differences, report } = await preview(fixture, { stage: "network" });
-    assert.deepEqual([differences.length, blocks(report)], [3, false]);
-    assert.match(
-      flat(formatReport(report)),
-      /auth\/k8s\/: If token_reviewer_jwt.* a\/, b\/, c\/ and 1 more: /,
-    );
+    assert.deepEqual([differences.length, blocks(report)], [2, false]);
+    assert.match(flat(formatReport(report)), / a\/, b\/, c\/ and 1 more: /);
   });
 
   it("is empty after the cutover", async () =>

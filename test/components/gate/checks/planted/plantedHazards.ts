@@ -3,6 +3,7 @@ import { admissionHazards } from "./admissionHazards";
 import { alertHazards } from "./alertHazards";
 import { applicationHazards } from "./applicationHazards";
 import { argoHazards } from "./argoHazards";
+import { loginHazards } from "./loginHazards";
 import { backupHazards } from "./backupHazards";
 import { baseHazards } from "./baseHazards";
 import { budgetHazards } from "./budgetHazards";
@@ -58,6 +59,7 @@ export const plantedHazards: readonly PlantedHazard[] = [
   ...networkHazards,
   ...policyHazards,
   ...raftStartHazards,
+  ...loginHazards,
   ...clientHazards,
   ...followerHazards,
   ...unsealerHazards,
