@@ -104,7 +104,8 @@ function judgeAll(
     .sort((a, b) => stageOrder(a.check) - stageOrder(b.check) || (a.check.id < b.check.id ? -1 : 1));
   return judged.map((row) => {
     const { unread, found, remedy } = row.judgement;
-    if (row.check.skippedInOutage === true && isDown(state) && goesPastCutover(config))
+    const isPostponed = row.check.skippedInOutage === true && !["LATER", "WARN"].includes(row.outcome);
+    if (isPostponed && isDown(state) && goesPastCutover(config))
       return {
         ...row,
         remedy: [
@@ -149,8 +150,9 @@ function judgeOne(
   const waiver = waiverOf(check, config.waivers, state.takenAt);
   if (waiver !== undefined) return { check, outcome: "WAIVED", judgement, waiver };
   // While the cutover has the server down, only finishing the cutover brings it back. So a check for a later
-  // stage must not block this run.
-  const reached = isDown(state) && reaches(config.stage, "cutover") ? "cutover" : config.stage;
+  // stage must not block this run. The exception is a check that a run can skip by ending with the cutover.
+  const isExcused = isDown(state) && check.skippedInOutage !== true;
+  const reached = isExcused && reaches(config.stage, "cutover") ? "cutover" : config.stage;
   const beyond = staged && !reaches(reached, stage);
   if (beyond) return { check, outcome: "LATER", judgement };
   if (check.severity === "warn" || judgement.isOnlyWarning === true)

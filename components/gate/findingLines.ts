@@ -73,7 +73,9 @@ export function findingLines(report: Findings, { columns = Infinity, short = fal
   const rows = (outcome: Outcome): Row[] => shown.filter((row) => row.outcome === outcome);
   const hidden = report.rows.filter((row) => !shown.includes(row) && FOUND.includes(row.outcome));
   const later = (severity: "warn" | "block"): Row[] =>
-    rows("LATER").filter(({ check }) => check.severity === severity);
+    rows("LATER").filter(
+      ({ check, judgement }) => (judgement.isOnlyWarning === true ? "warn" : check.severity) === severity,
+    );
   const waived = [
     ...rows("WAIVED").map((row) => waivedLine(row, short)),
     ...(short ? [] : unusedWaivers(report)),

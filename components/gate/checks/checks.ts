@@ -34,6 +34,7 @@ import { shareChecks } from "./keys/shareChecks";
 import { sourceChecks } from "./server/sourceChecks";
 import { volumeChecks } from "./storage/volumeChecks";
 import { storeLocationChecks } from "./storage/storeLocationChecks";
+import { volumeUserChecks } from "./storage/volumeUserChecks";
 import { successorChecks } from "./server/successorChecks";
 import { targetChecks } from "./cluster/targetChecks";
 import { tokenChecks } from "./keys/tokenChecks";
@@ -67,6 +68,7 @@ export const checks: readonly Check[] = [
   ...outsideCopyChecks,
   ...volumeChecks,
   ...storeLocationChecks,
+  ...volumeUserChecks,
   ...seLinuxChecks,
   ...networkChecks,
   ...policyChecks,

@@ -128,6 +128,10 @@ export function isPastOldServer(state: ClusterState): boolean {
   return migrationHasBegun(state) && !isPausedBeforeStop(state);
 }
 
+export function willStopServer(state: ClusterState): boolean {
+  return !state.method.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
+}
+
 /** Returns true if the cutover has stopped the old server, even if its run died before it could record that. */
 export function hasStopped(state: ClusterState): boolean {
   return valueOr(state.journal, []).some(isEntryOf("stop", "act", "done")) && isPastOldServer(state);

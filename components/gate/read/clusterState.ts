@@ -326,7 +326,7 @@ export async function readClusterState(
     nodeAutoscaler: readNodeAutoscaler(reader, cluster.parts.statefulSet, nodes.parts.nodes),
     unplacedFollower: readUnplacedFollower(reader, cluster, nodes.parts.nodes),
     volumeUsers: mapObserved(known(cluster), "the users of the volumes", (started) =>
-      readVolumeUsers(reader, { ...started, claims: claimObjects }),
+      readVolumeUsers(reader, { ...started, claims: claimObjects, velero: surroundings.velero }),
     ),
     settings: reader.read(`the ConfigMap ${SETTINGS_NAME}`, (kube) => readSettings(kube, config.namespace)),
     unsealers: readUnsealers(reader, cluster.set),

@@ -10,6 +10,7 @@ import { prose } from "../../text/prose";
 import { clean } from "../../text/text";
 import { MONITORS_CHECK } from "../checks/cluster/alertChecks";
 import { unscrapedServers } from "../checks/cluster/monitorFinding";
+import { VOLUME_USERS_CHECK } from "../checks/storage/volumeUserChecks";
 import { readerWith, type ReadAccess } from "../read/clusterState";
 import { valueOr, type Observed } from "../read/observed";
 import { readRemainingCopies } from "../read/storage/readRemainingCopies";
@@ -65,7 +66,7 @@ export async function readOpenTasks(config: MigrationConfig, access: ReadAccess)
   return [
     ...scheduleSnapshots(facts),
     ...(isWaived(MONITORS_CHECK) ? [] : scrapeAllServers(facts, config)),
-    ...(isWaived("volume-users") ? [] : changeVolumeUsers(facts, config)),
+    ...(isWaived(VOLUME_USERS_CHECK) ? [] : changeVolumeUsers(facts, config)),
     ...removeIgnoreRules(facts),
     ...removeCopies,
     ...removeKeyCopies(facts, config),

@@ -65,7 +65,7 @@ export const backupChecks: readonly Check[] = [
       );
     },
     remedy:
-      "Do not rely on these Jobs as a backup. Stage backup makes its own copy and verifies its content.",
+      "After stage verify, run each of them once, and check that it has stored a snapshot. Until then, your backup is the copy that stage backup makes.",
   },
   {
     id: "namespaces-open",
@@ -140,12 +140,12 @@ export const backupChecks: readonly Check[] = [
   },
   {
     id: "snapshot-copy-acts",
-    stage: "backup",
+    stage: "cutover",
     hazard: {
       ids: ["F99"],
       loss: "the final snapshot is taken from a temporary copy of the server, which runs for a few seconds with all secrets engines and leases. That copy may rotate a password or revoke a lease in a real database or cloud, without the old or the new store recording it",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
     examines:
       "the mount types in every OpenBao namespace, if the final snapshot is taken from a temporary copy of the server",
@@ -164,7 +164,10 @@ export const backupChecks: readonly Check[] = [
         ),
       );
     },
-    remedy: `Before stage cutover, apply a NetworkPolicy with policyTypes [Egress] to the pods with the label app=${FINAL_SNAPSHOT}. Allow only your service mesh and audit devices on the network. Or choose a time at which no static role is due for rotation.`,
+    remedy: (config, now) => [
+      `Apply a NetworkPolicy with policyTypes [Egress] to the pods with the label app=${FINAL_SNAPSHOT}. Allow only your service mesh, the seal and audit devices on the network. Or choose a time at which no static role is due for rotation. Then waive this check:`,
+      waive("snapshot-copy-acts", "The copy cannot change an external system", config, now),
+    ],
   },
   {
     id: "copy-fresh",

@@ -9,6 +9,8 @@ import { DEFAULT_PREFIX } from "../../../openbao/config/telemetry";
 import type { ClusterState } from "../../read/clusterState";
 import type { MonitoringView, RuleSelection } from "../../read/monitoring/readMonitoring";
 import { valueOr } from "../../read/observed";
+import { waive } from "../../waivers";
+import { untilLanded } from "../shared/untilLanded";
 import { MONITORING_PAGE, unscrapedServers, type MonitorFinding } from "./monitorFinding";
 
 export const MONITORS_CHECK = "servers-scraped";
@@ -45,26 +47,33 @@ export const alertChecks: readonly Check[] = [
   // See openbao-helm, prometheus-servicemonitor.yaml.
   {
     id: MONITORS_CHECK,
-    stage: "cutover",
+    stage: "land",
     hazard: {
       ids: ["I54"],
       loss: "a server can stay sealed unnoticed, and the next restart of another one is then an outage",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
+    skippedInOutage: true,
     examines:
       "the ServiceMonitors and PodMonitors that scrape sys/metrics, in all namespaces if you may list them",
-    judge: ({ monitoring }, config) => {
+    judge: untilLanded((state, config) => {
       const expected = "a monitor that scrapes every server, also a sealed one";
-      return judgeObserved(monitoring, expected, (view) => {
+      return judgeObserved(state.monitoring, expected, (view) => {
         if (view === undefined || view.monitors.length === 0)
           return notApplicable("no monitor scrapes OpenBao");
         const finding = unscrapedServers(view, config);
-        return finding === undefined
-          ? pass("every server is scraped", expected)
-          : fail(finding.found, expected, finding.fix);
+        if (finding === undefined) return pass("every server is scraped", expected);
+        // A monitor that gets no metrics has not protected the single server either.
+        if (view.metrics?.isEnabled === false || lacksToken(view))
+          return { ...fail(finding.found, expected, finding.fix), isOnlyWarning: true };
+        return fail(finding.found, expected, [
+          ...finding.fix,
+          "If you notice a sealed server in another way, waive this check:",
+          waive(MONITORS_CHECK, "A sealed server is noticed in another way", config, state.takenAt),
+        ]);
       });
-    },
+    }),
     remedy: `Add a copy of the monitor that selects every server. The finding has that copy, and ${docsPath(MONITORING_PAGE)} explains it.`,
   },
 ];
@@ -82,6 +91,10 @@ function judgeAlerts(state: ClusterState, config: MigrationConfig, expected: str
       findings.flatMap(({ fix }) => fix),
     );
   });
+}
+
+function lacksToken({ metrics, monitors }: MonitoringView): boolean {
+  return metrics?.needsToken === true && monitors.length > 0 && !monitors.some(({ hasToken }) => hasToken);
 }
 
 /** Returns the reasons why Prometheus does not get the metrics that the alerts need. */
@@ -107,7 +120,7 @@ function scrapeFindings(view: MonitoringView, config: MigrationConfig): MonitorF
       `Unless Prometheus finds the servers in another way, add a ServiceMonitor (${page}).`,
     ),
     ...finding(
-      metrics?.needsToken === true && monitors.length > 0 && !monitors.some(({ hasToken }) => hasToken),
+      lacksToken(view),
       "the listener requires a token for its metrics, but no monitor sends one",
       `Give the monitor a token, or set unauthenticated_metrics_access in the listener (${page}).`,
     ),

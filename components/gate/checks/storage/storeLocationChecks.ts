@@ -1,21 +1,10 @@
-import { docsPath, removeConfig, setConfig } from "../../../config/commands";
-import type { RemedyPart } from "../../../config/remedy";
-import { SNAPSHOTS_PAGE, volumeFindings, type VolumeFinding } from "../../read/volumeUsers/volumeFindings";
-import type { Volume } from "../../read/volumeUsers/volumeUser";
+import { removeConfig, setConfig } from "../../../config/commands";
 import { valueOr } from "../../read/observed";
 import { MOVER } from "../../read/storage/readDataVolume";
-import type { ClusterState } from "../../read/clusterState";
-import {
-  hasValuesAheadOfStop,
-  isDataMigrated,
-  isPastOldServer,
-  isPastStage,
-  server0,
-} from "../../derived/progress";
-import { fail, failIfAny, notApplicable, pass, judgeObserved, shortList, type Check } from "../check";
+import { hasValuesAheadOfStop, isPastOldServer, server0, willStopServer } from "../../derived/progress";
+import { fail, failIfAny, notApplicable, pass, judgeObserved, type Check } from "../check";
 import { haSteps, storeSteps } from "./storeRemedies";
 import { applyValues, CHECK_RAFT_CONTENT, DO_NOT_RESTART, keepsStorage } from "../shared/remedyParts";
-import { selectorMatchesLabels } from "../../../cluster/selector";
 import { isStandalone } from "../../derived/raftSource";
 import { isAtLeast } from "../../../text/version";
 import { VALUES } from "../../../chart/values";
@@ -154,72 +143,4 @@ export const storeLocationChecks: readonly Check[] = [
     remedy:
       "Stop that pod, for example by scaling its Deployment to 0. Or let it mount the claim with readOnly: true.",
   },
-  // See openbao.org, Storage: backups.
-  {
-    id: "volume-users",
-    stage: "every",
-    hazard: {
-      ids: ["F89", "I24", "I34"],
-      loss: "on Raft, a copy of the data volume's files is not a reliable backup, and the first server's audit log lacks the requests that another leader has served",
-    },
-    severity: "warn",
-    waivable: true,
-    examines:
-      "CronJobs, pods and their workloads that mount claim data-<release>-0 or audit-<release>-0, sidecars on the data volume, and CronJobs that read either volume or the first pod's log with kubectl. Also the annotations of K8up, Velero, Kasten and Stash, and, if you may list them, the Schedules of K8up and Velero, VolSync's ReplicationSources and the newest Velero Backup",
-    judge: (state, config) => {
-      const expected =
-        "backups that use Raft snapshots, nothing else that accesses the data volume, and the same readers for the audit log of every server";
-      return judgeObserved(state.volumeUsers, expected, (view) => {
-        // Until the server is stopped, check volume-writers reports the pods that can write to its data.
-        const users = view.users.filter(
-          ({ source }) => !(source.type === "workload" && source.staysWriting && willStopServer(state)),
-        );
-        const findings = [...volumeFindings({ ...view, users }, config), ...veleroFindings(state)];
-        if (findings.length === 0) return pass("none", expected);
-        return fail(shortList(findings.map(({ found }) => found)), expected, volumeRemedy(findings, state));
-      });
-    },
-    remedy:
-      "After stage land, replace a backup of the data volume with Raft snapshots, and copy whatever reads the first server's audit log for each other server. The finding has the commands.",
-  },
 ];
-
-function willStopServer(state: ClusterState): boolean {
-  return !state.method.keepsStore && !isDataMigrated(state) && !isPastOldServer(state);
-}
-
-function volumeRemedy(findings: readonly VolumeFinding[], state: ClusterState): RemedyPart[] {
-  const has = (volume: Volume): boolean => findings.some((one) => one.volume === volume);
-  const timing = [
-    "Make these changes after stage land.",
-    ...(has("audit") ? ["The other servers and their claims do not exist before stage replicas."] : []),
-    ...(has("data") && willStopServer(state)
-      ? ["The migration does not pause a backup operator, so run the cutover when no backup is due."]
-      : []),
-  ];
-  return [
-    ...(isPastStage(state, "land") ? [] : [timing.join(" ")]),
-    ...findings.flatMap(({ found, fix, commands }) => [
-      findings.length > 1 ? `${found}. ${fix}` : fix,
-      ...commands,
-    ]),
-  ];
-}
-
-/** Describes the file system backup and the hooks of the newest Velero Backup, which need no annotation. */
-function veleroFindings({ velero, statefulSet }: ClusterState): VolumeFinding[] {
-  const backup = valueOr(velero, undefined)?.[0];
-  if (backup === undefined) return [];
-  const labels = valueOr(statefulSet, undefined)?.podLabels ?? {};
-  return [
-    ...(backup.copies.some(({ kind }) => kind === "PodVolumeBackup") ? ["copies the data volume"] : []),
-    ...(backup.hookSelectors.some((one) => selectorMatchesLabels(one, labels))
-      ? ["runs a command in the server's pod"]
-      : []),
-  ].map((effect) => ({
-    volume: "data",
-    found: `Velero ${effect} (Backup ${backup.name})`,
-    fix: `Schedule Raft snapshots, and rely on them instead: ${docsPath(SNAPSHOTS_PAGE)}`,
-    commands: [],
-  }));
-}

@@ -13,7 +13,14 @@ import {
 } from "../check";
 import { peerOf } from "../../../openbao/openBaoStatus";
 import { valueOr } from "../../read/observed";
-import { cutoverIsUnderWay, isDataMigrated, hasLeftOldStore } from "../../derived/progress";
+import { reaches } from "../../../config/configSchema";
+import {
+  cutoverIsUnderWay,
+  endsOutage,
+  isDataMigrated,
+  hasLanded,
+  hasLeftOldStore,
+} from "../../derived/progress";
 import { rollbackState } from "../../../run/rollbackState";
 import { hasRun, isSetAside } from "../../../run/setAside";
 import type { ClaimTemplateView } from "../../../cluster/readWorkload";
@@ -405,12 +412,23 @@ export const volumeChecks: readonly Check[] = [
       ids: ["I34", "F35"],
       loss: "a full audit volume blocks every request, while the pod's probes still pass",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
-    examines: "the kubelet's usage statistics for the audit volumes",
-    judge: ({ volumeUse, claims, pods }) => {
+    examines:
+      "the kubelet's usage statistics for the audit volumes. The migration's own requests are logged, too, so a volume that also has less than 1 GiB free stops the stages backup to land",
+    judge: (state, config) => {
+      const { volumeUse, claims, pods } = state;
+      const mayFillUp =
+        reaches(config.stage, "backup") &&
+        !hasLanded(state) &&
+        !endsOutage(state, config) &&
+        valueOr(volumeUse, []).some(
+          ({ claim, availableBytes, capacityBytes }) =>
+            claim.startsWith(`audit-${config.release}-`) &&
+            availableBytes < Math.min(2 ** 30, capacityBytes / 10),
+        );
       const expected = "at least 10 % free on every audit volume";
-      return judgeObserved(claims, expected, (list) => {
+      const judgement = judgeObserved(claims, expected, (list) => {
         const audit = list.filter((claim) => claim.template === "audit");
         if (audit.length === 0) return notApplicable("no audit volume");
         return judgeObserved(volumeUse, expected, (uses) => {
@@ -440,6 +458,7 @@ export const volumeChecks: readonly Check[] = [
               );
         });
       });
+      return { ...judgement, isOnlyWarning: !mayFillUp };
     },
     remedy: "Rotate the audit log or move it away, or expand the volume.",
   },

@@ -1,10 +1,10 @@
 import { POLICY_NAME } from "../../../cluster/raftPolicyObjects";
-import { docsPath, kubectl } from "../../../config/commands";
+import { docsPath, kubectl, type Command } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
-import { migrationHasBegun, isPastStage } from "../../derived/progress";
 import type { RemedyPart } from "../../../config/remedy";
 import { beginsCutover, beginsLanding } from "../../derived/runBegins";
 import { waive } from "../../waivers";
+import { followersHaveJoined, migrationHasBegun, isPastStage } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { isolates } from "../../../cluster/networkPolicies";
@@ -25,6 +25,8 @@ import {
 import { podAddress, unsealerRemedy } from "./unsealerRemedy";
 import { policiesOf } from "../../derived/raftPorts";
 
+const INITIALISERS_CHECK = "initialisers";
+
 const ALLOW_EGRESS = `Add a network policy of your own that selects the unsealer's pods, and allows their egress to DNS, to port 8200 of the servers, and to the source of the keys. The policy ${POLICY_NAME} selects these pods because they have the servers' labels app.kubernetes.io/name and app.kubernetes.io/instance.`;
 
 /** Checks that whatever unsealed or initialised the one server is right for several. */
@@ -44,36 +46,21 @@ export const unsealerChecks: readonly Check[] = [
     remedy: (config, _now, state) => unsealerRemedy(config, state),
   },
   {
-    id: "initialisers",
-    stage: "every",
+    id: INITIALISERS_CHECK,
+    stage: "cutover",
+    isDueAgain: () => true,
     hazard: {
       ids: ["I3", "I2"],
       loss: "when it runs again, it can initialise an empty follower, and overwrite the keys of your store with the new ones",
     },
-    severity: "warn",
+    severity: "block",
     waivable: true,
     followersOnly: true,
+    skippedInOutage: true,
     examines:
-      "the addresses in workloads and hooks that initialise the server, also in finished and suspended ones",
-    judge: (state, config) => {
-      const expected = `nothing that can initialise another pod than ${config.release}-0`;
-      // Checks init-jobs and start-scripts stop the run for running Jobs and for the server's own pod.
-      const reported = isPastStage(state, "cutover") ? [] : initJobs(state, config);
-      const found = ofThisServer(state).filter(
-        (one) =>
-          one.initialises &&
-          (one.part === undefined || one.target.kind === "services") &&
-          !reported.includes(one) &&
-          !(one.target.kind === "pods" && one.target.ordinals.every((ordinal) => ordinal === 0)),
-      );
-      return judgeObserved(state.unsealers, expected, () =>
-        failIfAny(describe(found, "initialises", config), "none", expected),
-      );
-    },
-    remedy: (config, _now, state) => [
-      "Remove the initialisation, also from the chart or repository that creates it, because the store is initialised already. Do so before the cutover: a hook runs again when the migration changes the Helm values. If you need it for new installations, let it address only the first pod:",
-      { snippet: [`BAO_ADDR=${podAddress("0", config, state)}`] },
-    ],
+      "the addresses in workloads and hooks that initialise the server, in every namespace that you may read. Those that are finished or suspended only cause a warning",
+    judge: judgeInitialisers,
+    remedy: (config, _now, state) => removeInitialisation(config, state),
   },
   {
     id: "init-jobs",
@@ -147,7 +134,7 @@ function judgeUnsealers(state: ClusterState, config: MigrationConfig): Judgement
  */
 function mustWorkNow(one: UnsealerView, state: ClusterState, config: MigrationConfig): boolean {
   if (one.part !== undefined) return beginsCutover(state, config);
-  const runs = one.state === "active" || one.isPausedByUs === true;
+  const runs = one.state === "active" || one.state === "paused";
   return runs && one.kind !== "Job" && one.hookOf === undefined && beginsLanding(state, config);
 }
 
@@ -156,6 +143,57 @@ function unsealOtherwise(config: MigrationConfig, { takenAt }: ClusterState): Re
     "If you will unseal the servers in another way, waive this check instead:",
     waive("unsealers", "The servers are unsealed in another way", config, takenAt),
   ];
+}
+
+function judgeInitialisers(state: ClusterState, config: MigrationConfig): Judgement {
+  const expected = `nothing that can initialise another pod than ${config.release}-0`;
+  // Checks init-jobs and start-scripts stop the run for running Jobs and for the server's own pod.
+  const reported = isPastStage(state, "cutover") ? [] : initJobs(state, config);
+  const found = ofThisServer(state).filter(
+    (one) =>
+      one.initialises &&
+      (one.part === undefined || one.target.kind === "services") &&
+      !reported.includes(one) &&
+      !(one.target.kind === "pods" && one.target.ordinals.every((ordinal) => ordinal === 0)),
+  );
+  const live = found.filter((one) => one.state === "active" || one.runsOnUpgrade);
+  const hasAllFollowers = isPastStage(state, "replicas") || followersHaveJoined(state, config.replicas);
+  const judgement = judgeObserved(state.unsealers, expected, () =>
+    failIfAny(describe(found, "initialises", config), "none", expected),
+  );
+  if (hasAllFollowers || (state.unsealers.known && live.length === 0))
+    return { ...judgement, isOnlyWarning: true };
+  const stops = live.flatMap(stopCommand);
+  const remedy = [
+    ...removeInitialisation(config, state),
+    ...(stops.length > 0
+      ? [
+          "Or stop it, unless you need it to unseal. Make sure that your deploy tool does not start it again:",
+          ...stops,
+        ]
+      : []),
+    "If it cannot reach a new server of this release, waive this check:",
+    waive(INITIALISERS_CHECK, "It cannot reach a new server", config, state.takenAt),
+  ];
+  return { ...judgement, remedy };
+}
+
+function removeInitialisation(config: MigrationConfig, state?: ClusterState): RemedyPart[] {
+  return [
+    "Remove the initialisation, also from the chart or repository that creates it, because the store is initialised already. Do so before the cutover: a hook runs again when the migration changes the Helm values. If you need it for new installations, let it address only the first pod:",
+    { snippet: [`BAO_ADDR=${podAddress("0", config, state)}`] },
+  ];
+}
+
+/** Returns no command for a part of the server's pod or for a hook, which only a change of their source removes. */
+function stopCommand({ kind, name, namespace, part, hookOf }: UnsealerView): Command[] {
+  if (part !== undefined || hookOf !== undefined) return [];
+  const args = {
+    CronJob: ["patch", "cronjob", name, "-p", JSON.stringify({ spec: { suspend: true } })],
+    Deployment: ["scale", "deployment", name, "--replicas=0"],
+    StatefulSet: ["scale", "statefulset", name, "--replicas=0"],
+  }[kind];
+  return [kubectl(args ?? ["delete", kind.toLowerCase(), name], { namespace })];
 }
 
 /** Returns the workloads that address this server. Another server's pod may unseal itself, too. */

@@ -106,11 +106,16 @@ export async function readVelero(
       `the claim ${claimName}`,
     ),
     keySecretExclusions: secretExclusions(backup, secret),
-    hookSelectors: listAt(backup, "spec", "hooks", "resources")
-      .filter((hook) => includesNamespace(hook, namespace))
-      .filter((hook) => !listAt(hook, "pre").some((one) => takesSnapshot(commandLine(at(one, "exec")))))
-      .map((hook) => at(hook, "labelSelector") ?? {}),
+    hookSelectors: hookSelectorsOf(at(backup, "spec"), namespace),
   }));
+}
+
+/** Returns the label selectors of the hooks that a Backup's spec has for the namespace, except those that take a Raft snapshot. */
+export function hookSelectorsOf(spec: unknown, namespace: string): unknown[] {
+  return listAt(spec, "hooks", "resources")
+    .filter((hook) => includesNamespace(hook, namespace))
+    .filter((hook) => !listAt(hook, "pre").some((one) => takesSnapshot(commandLine(at(one, "exec")))))
+    .map((hook) => at(hook, "labelSelector") ?? {});
 }
 
 function phaseOf(object: unknown): string {

@@ -7,6 +7,7 @@ type Labels = Readonly<Record<string, string>>;
 
 /** The other names by which a filter may call each resource. */
 const ALIASES = {
+  pods: ["pod", "po"],
   secrets: ["secret"],
   persistentvolumeclaims: ["persistentvolumeclaim", "pvc"],
   persistentvolumes: ["persistentvolume", "pv"],

@@ -13,8 +13,8 @@ export interface ToolObjects {
   readonly veleroSchedules: readonly unknown[];
 }
 
-const COPIES = "copies the data volume";
-const RUNS = "runs a command in the server's pod";
+export const COPIES = "copies the data volume";
+export const RUNS = "runs a command in the server's pod";
 export const K8UP_BACKUP = /^k8up\.(?:io|syn\.tools)\/backup$/;
 export const VELERO_VOLUMES = "backup.velero.io/backup-volumes";
 

@@ -3,10 +3,12 @@ import { podUse } from "../../../cluster/claimUse";
 import { listAt, nameOf, textAt } from "../../../cluster/fields";
 import type { KubeObject } from "../../../cluster/kubeObject";
 import { clean } from "../../../text/text";
-import { mapObserved, valueOr, type Observed } from "../observed";
+import { readVelero, type VeleroView } from "../backup/readVelero";
+import { mapObserved, notKnown, valueOr, type Observed } from "../observed";
 import type { Reader } from "../reader";
 import { dataIn, type ReadData } from "../workloads/readScripts";
 import { backupTools } from "./backupTools";
+import { veleroUsers } from "./veleroUsers";
 import { claimName, type VolumeUser } from "./volumeUser";
 import { workloadUsers } from "./workloadUsers";
 
@@ -29,6 +31,7 @@ interface Started {
   readonly podObjects?: Pending<readonly unknown[]>;
   readonly cronJobs?: Pending<readonly unknown[]>;
   readonly claims?: Pending<readonly unknown[]>;
+  readonly velero?: Pending<readonly VeleroView[] | undefined>;
 }
 
 /** A read that fails is noted in `unread`, and a kind that the cluster does not have counts as empty. */
@@ -47,6 +50,10 @@ export async function readVolumeUsers(reader: Reader, started: Started = {}): Pr
   const list = async (what: string, path: string, read?: Pending<readonly unknown[]>) =>
     (await note(read ?? mapObserved(get(what, path), what, (all) => listAt(all, "items")))) ?? [];
 
+  const noKeySecret = Promise.resolve(notKnown("not asked"));
+  const backups = note(
+    started.velero ?? reader.read("Velero's Backups", (kube) => readVelero(kube, config, noKeySecret)),
+  );
   const [set, pods, cronJobs, claims, k8upSchedules, replicationSources, veleroSchedules] = await Promise.all(
     [
       note(started.set ?? get("the StatefulSet", near("/apis/apps/v1", `statefulsets/${release}`))),
@@ -70,6 +77,7 @@ export async function readVolumeUsers(reader: Reader, started: Started = {}): Pr
   const users = [
     ...(await workloadUsers(config, objects, readData)),
     ...backupTools(config, { ...objects, k8upSchedules, replicationSources, veleroSchedules }),
+    ...veleroUsers(namespace, set, veleroSchedules, (await backups) ?? []),
   ];
   // Without this claim template, the other servers get no audit claim. Their containers still have logs.
   const hasAuditClaims = listAt(set, "spec", "volumeClaimTemplates").some((one) => nameOf(one) === "audit");

@@ -1,5 +1,5 @@
-// Says which users of the first server's claims have to change on Raft, and how. Each fix is for the state after stage
-// land, when the claims of all servers exist and the migration has resumed the CronJobs.
+// Says which users of the first server's claims have to change on Raft, and how. A fix for the audit log needs the
+// claims of all servers. A fix for the data volume is for after stage land, which resumes the CronJobs.
 import { keepRest, VALUES } from "../../../chart/values";
 import { docsPath, kubectl, type Command } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
@@ -70,6 +70,8 @@ function dataFinding(source: Source, { release, replicas }: MigrationConfig): Fi
       );
     case "k8up":
       return optOut(`K8up may copy the data volume (Schedule ${source.name})`, "k8up.io/backup");
+    case "velero-data":
+      return finding(`Velero ${source.effect} (${source.name})`, "restore from those instead");
     case "annotation": {
       const { effect, key, on } = source;
       const found = `${effect} (annotation ${key})`;

@@ -47,6 +47,8 @@ export type ToolSource =
       readonly value?: string;
     }
   | { readonly type: "k8up"; readonly name: string }
+  /** `name` begins with the kind, as in "Schedule daily". */
+  | { readonly type: "velero-data"; readonly name: string; readonly effect: string }
   | {
       readonly type: "volsync";
       readonly name: string;

@@ -1,11 +1,10 @@
 // Finds the workloads that mount a claim of the first server, or that read its files or its log with kubectl.
 import { claimUse, podUse, runningContainers } from "../../../cluster/claimUse";
-import { at, labelsAt, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { at, listAt, nameOf, textAt, textsAt } from "../../../cluster/fields";
 import { ordinalOf } from "../../../cluster/readWorkload";
 import { serverContainer } from "../../../cluster/serverContainer";
 import type { MigrationConfig } from "../../../config/configSchema";
 import { ownVolumes } from "../../../openbao/config/volumePaths";
-import { PAUSED_ANNOTATION } from "../../../release/release";
 import { listWorkloads, WORKLOAD_APIS, type Workload } from "../workloads/listWorkloads";
 import { commandLine, takesSnapshot } from "../workloads/readJobs";
 import { readScripts, readVariables, type ReadData } from "../workloads/readScripts";
@@ -56,9 +55,6 @@ export async function workloadUsers(
  */
 function lastingWorkloads({ config, pods, cronJobs }: Search): Workload[] {
   const { namespace, release } = config;
-  const pausedByUs = cronJobs
-    .filter((one) => labelsAt(one, "metadata", "annotations")[PAUSED_ANNOTATION] !== undefined)
-    .map(nameOf);
   const others = pods.filter(
     (pod) =>
       ordinalOf(nameOf(pod), release) === undefined && at(pod, "metadata", "deletionTimestamp") === undefined,
@@ -66,10 +62,7 @@ function lastingWorkloads({ config, pods, cronJobs }: Search): Workload[] {
   return listWorkloads([
     ...others.map((object) => ({ kind: "Pod", namespace, object })),
     ...cronJobs.map((object) => ({ kind: "CronJob", namespace, object })),
-  ]).filter(
-    ({ kind, name, state }) =>
-      kind !== "Job" && (state === "active" || (kind === "CronJob" && pausedByUs.includes(name))),
-  );
+  ]).filter(({ kind, state }) => kind !== "Job" && (state === "active" || state === "paused"));
 }
 
 async function usersOf(

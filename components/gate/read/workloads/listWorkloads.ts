@@ -1,6 +1,6 @@
 // Turns the objects that run pods into one list, in which each workload appears once.
-import { isMarked } from "../../../release/pause/pauseRecord";
 import { at, booleanAt, labelsAt, listAt, nameOf, textAt } from "../../../cluster/fields";
+import { PAUSED_ANNOTATION } from "../../../release/release";
 import { jobView } from "./readJobs";
 
 /** The kinds that run pods, each with its API. */
@@ -17,11 +17,14 @@ export interface Workload {
   readonly kind: string;
   readonly namespace: string;
   readonly name: string;
-  /** "recorded" is a hook in Helm's record of the release, which need not exist in the cluster. */
-  readonly state: "active" | "suspended" | "finished" | "recorded";
+  /**
+   * "paused" is a CronJob that stage land resumes, and "suspended" a workload that the user has suspended or scaled to 0.
+   * "recorded" is a hook in Helm's record of the release, which need not exist in the cluster.
+   */
+  readonly state: "active" | "paused" | "suspended" | "finished" | "recorded";
   readonly hookOf?: "Helm" | "Argo CD";
-  /** Set for a CronJob that the cutover has suspended, and that stage land resumes. */
-  readonly isPausedByUs?: true;
+  /** True for a hook that runs again when the Helm values change. */
+  readonly runsOnUpgrade: boolean;
   /** True for a running Job whose CronJob is in the list, too. */
   readonly isRunOfCronJob: boolean;
   /** The pod's metadata and spec. */
@@ -64,7 +67,12 @@ export function listWorkloads(objects: readonly Listed[]): Workload[] {
       state,
       ...("helm.sh/hook" in annotations && { hookOf: "Helm" }),
       ...("argocd.argoproj.io/hook" in annotations && { hookOf: "Argo CD" }),
-      ...(isMarked({ annotations }) && { isPausedByUs: true }),
+      runsOnUpgrade:
+        /upgrade|rollback/.test(annotations["helm.sh/hook"] ?? "") ||
+        /Sync\b/.test(annotations["argocd.argoproj.io/hook"] ?? "") ||
+        // Argo CD runs Helm's hooks for an installation in every sync.
+        ("argocd.argoproj.io/tracking-id" in annotations &&
+          /install/.test(annotations["helm.sh/hook"] ?? "")),
       isRunOfCronJob: hasOwner,
       template: at(at(object, "spec", "jobTemplate") ?? object, "spec", "template") ?? object,
     });
@@ -74,7 +82,9 @@ export function listWorkloads(objects: readonly Listed[]): Workload[] {
 
 function stateOf({ object, isRecorded }: Listed): Workload["state"] {
   if (isRecorded === true) return "recorded";
-  if (booleanAt(object, "spec", "suspend") === true) return "suspended";
+  if (booleanAt(object, "spec", "suspend") === true)
+    return PAUSED_ANNOTATION in labelsAt(object, "metadata", "annotations") ? "paused" : "suspended";
+  if (at(object, "spec", "replicas") === 0) return "suspended";
   const hasEnded = ["Succeeded", "Failed"].includes(textAt(object, "status", "phase") ?? "");
   return hasEnded || !jobView(object).active ? "finished" : "active";
 }

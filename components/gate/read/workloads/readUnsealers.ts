@@ -88,7 +88,7 @@ async function examine(
   const isServer = kind === "StatefulSet" && namespace === names.namespace && name === names.release;
   const wasOneOff = kind === "Pod" && workload.state === "finished" && workload.hookOf === undefined;
   const found: UnsealerView[] = [];
-  const repeats = workload.state === "active" && kind !== "Job";
+  const repeats = ["active", "paused"].includes(workload.state) && kind !== "Job";
   // K8up and Velero take the command of a backup from an annotation of the pod. Velero's is a JSON list.
   const annotations = Object.values(labelsAt(template, "metadata", "annotations"));
   let schedulesSnapshots = isServer && annotations.some((text) => takesSnapshot(text.replace(/[",]/g, " ")));

@@ -187,9 +187,10 @@ describe("the gate", () => {
       const row = report.rows.find((one) => one.check.id === hazard.check)!;
       assert.match(row.judgement.found, hazard.found);
       if (hazard.remedy !== undefined) assert.match(printed(row.remedy), hazard.remedy);
-      const complaint = row.check.severity === "block" ? ["FAIL", "UNKNOWN"] : ["WARN"];
+      const stops = row.check.severity === "block" && hazard.isOnlyWarning !== true;
+      const complaint = stops ? ["FAIL", "UNKNOWN"] : ["WARN"];
       assert.ok(complaint.includes(row.outcome), `${row.outcome}: ${row.judgement.found}`);
-      if (row.check.severity === "block") assert.equal(blocks(report), true);
+      if (stops) assert.equal(blocks(report), true);
     });
 
     if (hazard.beside === "all") continue;

@@ -10,6 +10,7 @@ export const alertHazards: readonly PlantedHazard[] = [
   },
   {
     check: "servers-scraped",
+    config: { stage: "land" },
     title: "that the chart's ServiceMonitor will scrape only the active server (I54)",
     plant: (fixture) => withChartMonitor(fixture),
     found: /ServiceMonitor openbao scrapes only the active server/,

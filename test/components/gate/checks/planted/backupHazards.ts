@@ -124,14 +124,12 @@ export const backupHazards: readonly PlantedHazard[] = [
   {
     check: "velero-backup",
     title: "a backup in which the copy of the data volume has failed (I25)",
-    beside: ["volume-users"],
     plant: (fixture) => addPodVolumeBackup(addBackup(fixture), { status: { phase: "Failed" } }),
     found: /in daily, the PodVolumeBackup of the claim data-openbao-0 is Failed/,
   },
   {
     check: "velero-backup",
     title: "a backup that is a week old (F30)",
-    beside: ["volume-users"],
     plant: (fixture) => addFileBackup(fixture, { status: { completionTimestamp: "2026-11-17T09:00:00Z" } }),
     found: /daily is 168 hours old/,
   },
@@ -152,7 +150,6 @@ export const backupHazards: readonly PlantedHazard[] = [
     check: "velero-key-secret",
     title: "a backup that excludes Secrets (I25)",
     fixture: veleroFixture,
-    beside: ["volume-users"],
     plant: (fixture) => addFileBackup(fixture, { spec: { excludedResources: ["secrets"] } }),
     found: /daily lacks the Secret openbao-unseal/,
   },

@@ -105,7 +105,6 @@ export const followerHazards: readonly PlantedHazard[] = [
       );
     },
     found: /^sidecar "opener" unseals the server with \/d\/key, /,
-    beside: ["volume-users"],
   },
   {
     check: "server-addresses",

@@ -12,6 +12,8 @@ export interface PlantedHazard {
   /** Config keys besides the stage. @default none */
   readonly config?: Record<string, unknown>;
   /** Words that the finding must contain. */
+  /** True if this finding of a blocking check does not stop the run. */
+  readonly isOnlyWarning?: boolean;
   readonly found: RegExp;
   /** Words that the printed remedy must contain. @default any */
   readonly remedy?: RegExp;

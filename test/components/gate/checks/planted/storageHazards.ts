@@ -157,6 +157,7 @@ export const storageHazards: readonly PlantedHazard[] = [
     title: "a running pod's audit volume for which the kubelet reports no usage (I34)",
     fixture: raftFixture,
     plant: ({ kube }) => kube.answer("get", "/api/v1/nodes/node-1/proxy/stats/summary", () => ({ pods: [] })),
+    isOnlyWarning: true,
     found: /^no usage statistics for audit-openbao-1$/,
     remedy: /check the free space yourself/,
   },

@@ -40,6 +40,7 @@ export const storeHazards: readonly PlantedHazard[] = [
   },
   {
     check: "volume-users",
+    config: { stage: "land" },
     title: "a CronJob that archives the files of the data volume (F30)",
     plant: ({ kube }) => kube.put(`${BATCH}/cronjobs/nightly-tar`, cronJobOf(onDataVolume(true))),
     found: /^CronJob nightly-tar accesses the files of volume data-openbao-0$/,

@@ -59,7 +59,15 @@ export const unsealerHazards: readonly PlantedHazard[] = [
         spec: operator("init", "openbao"),
         status: { conditions: [{ type: "Complete", status: "True" }] },
       }),
+    isOnlyWarning: true,
     found: /^Job boot \(finished\) initialises through the Service openbao$/,
+  },
+  {
+    check: "initialisers",
+    title: "a Deployment that initialises OpenBao through the Service (I3)",
+    plant: ({ kube }) => kube.put("/apis/apps/v1/deployments/boot", { spec: operator("init", "openbao") }),
+    found: /^Deployment boot initialises through the Service openbao$/,
+    remedy: /scale deployment boot --replicas=0/,
   },
   {
     check: "init-jobs",

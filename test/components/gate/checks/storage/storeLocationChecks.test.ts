@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { valueOr } from "../../../../../components/gate/read/observed";
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -248,7 +249,11 @@ describe("other workloads that access the files of the data volume (F30)", () =>
         `${BATCH}/cronjobs/snap`,
         cronJobOf(onDataVolume(false, "bao operator raft snapshot save /store/s")),
       );
-    assert.deepEqual(await usersIn(fixture), ["CronJob paused"]);
+    const users = valueOr((await fixture.readState()).volumeUsers, undefined)?.users;
+    assert.deepEqual(
+      users?.map(({ source }) => "name" in source && source.name),
+      ["paused"],
+    );
   });
 
   it("give exactly one finding in the first preview if they can write at any time", async () => {

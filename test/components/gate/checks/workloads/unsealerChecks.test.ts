@@ -349,8 +349,11 @@ describe("the check initialisers", () => {
   it("finds an initialising Helm hook that exists only in Helm's release record", async () => {
     const metadata = { name: "boot", annotations: { "helm.sh/hook": "post-upgrade" } };
     const hooks = [JSON.stringify({ kind: "Job", metadata, spec: job(running("bao operator init")) })];
-    const { line } = await judge(helmFixture({ hooks }), "initialisers", { delivery: "helm" });
-    assert.equal(line, "WARN Job boot (a hook of Helm) initialises through the Service openbao");
+    const { line } = await judge(helmFixture({ hooks }), "initialisers", {
+      delivery: "helm",
+      stage: "cutover",
+    });
+    assert.equal(line, "FAIL Job boot (a hook of Helm) initialises through the Service openbao");
   });
 
   it("accepts a CronJob that initialises only the first pod, and warns if it initialises each pod", async () => {
@@ -359,11 +362,42 @@ describe("the check initialisers", () => {
         await judge(
           withCron(running("bao operator init", `http://${pod}.openbao-internal:8200`)),
           "initialisers",
+          { stage: "cutover" },
         )
       ).line;
     assert.equal(await at("openbao-0"), "PASS none");
     assert.equal(await at("openbao-$n"), "WARN CronJob x initialises each pod");
   });
+
+  const spec = job(running("bao operator init"));
+  const elsewhere = { metadata: { namespace: "tools" } };
+  for (const [title, path, object, outcome] of [
+    ["a Deployment", "/apis/apps/v1/deployments/x", { spec }, "FAIL"],
+    ["a Deployment in another namespace", "/apis/apps/v1/deployments/x", { ...elsewhere, spec }, "FAIL"],
+    ["a StatefulSet", `${APPS}/statefulsets/x`, { spec }, "FAIL"],
+    [
+      "a CronJob in another namespace",
+      "/apis/batch/v1/cronjobs/x",
+      { ...elsewhere, spec: { jobTemplate: { spec } } },
+      "FAIL",
+    ],
+    [
+      "a Deployment that is scaled to 0",
+      "/apis/apps/v1/deployments/x",
+      { spec: { ...spec, replicas: 0 } },
+      "WARN",
+    ],
+  ] as const)
+    it(`has the outcome ${outcome} for ${title}, and only warns once the followers have joined`, async () => {
+      const outcomeIn = async (fixture: GateFixture) =>
+        (
+          await judge(withObjects({ [path]: object }, fixture), "initialisers", { stage: "verify" })
+        ).line.split(" ")[0];
+      assert.deepEqual(
+        [await outcomeIn(standaloneFixture()), await outcomeIn(raftFixture())],
+        [outcome, "WARN"],
+      );
+    });
 });
 
 describe("an unsealer whose pods have the server's name and instance labels", () => {

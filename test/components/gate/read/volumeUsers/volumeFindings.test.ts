@@ -59,16 +59,16 @@ function argsOf(command: Command | undefined, position: number): readonly string
 const patchOf = (command: Command | undefined): unknown => JSON.parse(argsOf(command, 0).at(-1) ?? "");
 
 describe("a workload that mounts the first server's audit claim (I34)", () => {
-  it("is a warning in the first preview, with commands that do not show its credentials", async () => {
+  it("is reported in the first preview, with commands that do not show its credentials", async () => {
     const fixture = clusterWith({ [EXPORT]: cronJobOf(onAudit(0, "upload --password canary")) });
     assert.deepEqual(await gateRow(fixture, "volume-users"), {
-      outcome: "WARN",
+      outcome: "LATER",
       found:
         "CronJob export mounts the audit claim audit-openbao-0, but not audit-openbao-1 or audit-openbao-2",
       blocked: (await gateRow(clusterWith({}), "volume-users")).blocked,
     });
     const screen = await gateFindings(fixture);
-    assert.match(screen, /after stage land[^]*"name":"export-1"[^]*"name":"export-2"/);
+    assert.match(screen, /after stage verify[^]*"name":"export-1"[^]*"name":"export-2"/);
     assert.doesNotMatch(screen + JSON.stringify(await viewOf(fixture)), /canary/);
   });
 
