@@ -322,6 +322,14 @@ async function simulate<T>(
       delivery: setup.delivery,
       rehearsal: { throwAway: true },
       podTimeoutSeconds: 60,
+      // The simulated cluster cannot serve the download of the default backup file.
+      waivers: [
+        {
+          check: "backup-off-volume",
+          reason: "This is a simulation",
+          expires: new Date(Date.now() + 30 * 86_400_000).toISOString().slice(0, 10),
+        },
+      ],
       ...(setup.raftSource && { carry: "none", snapshot: { file: "/backups/before.snap" } }),
       ...(setup.unseal === "key file" && { keyFile }),
       ...(setup.unseal === "key holders" && { unseal: "people" }),
