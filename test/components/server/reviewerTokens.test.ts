@@ -85,7 +85,7 @@ describe("a stored token_reviewer_jwt (I55)", () => {
       hmacKey,
       namesOnly: true,
     });
-    await saveInventory(fixture.kube, "openbao", "cutover", names);
+    await saveInventory(fixture.with({}), "cutover", names);
     await assert.rejects(
       cutoverInventory.verify(fixture.with({}), undefined),
       (error) => error instanceof Refused && error.hazard === "I55",
