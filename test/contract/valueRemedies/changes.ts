@@ -134,7 +134,10 @@ export const CHANGES: Readonly<Record<string, Change>> = {
     /livenessProbe\.httpGet\.path=/,
     LIVENESS,
   ),
-  "server.ingress.activeService": set(false, /^[-+~]?\.?Ingress\/openbao\./, RAFT),
+  "server.ingress.activeService": set(false, /^.\.Ingress.*service\.name/, {
+    ...RAFT,
+    "server.ingress.enabled": true,
+  }),
   "server.nodeSelector": add({ added: "true" }),
   "server.podManagementPolicy": set("Parallel", /podManagementPolicy=/),
   "server.postStart": add(["added"]),
