@@ -99,7 +99,7 @@ config:
       enabled: false
       labels: {}
   rollback:
-    description: "boolean: true rolls the migration back and loses the writes made on Raft; the values keep-writes and one-node roll back and keep them"
+    description: "boolean: true rolls the migration back and keeps every write; the other values are keep-writes, one-node and discard-writes"
     default: false
   cleanup:
     description: "object: deletes the old file storage after stage land. Member: fileData, the name of the PersistentVolumeClaim that contains it"

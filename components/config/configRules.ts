@@ -90,13 +90,13 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
   // storage. The preflight check rollback-file-data finds that out.
   rule(["rollback", "carry"], ({ rollback, carry }) => {
     const { keepsStore, startsEmpty } = MIGRATION_METHODS[carry];
-    if (!(rollback === true && keepsStore) && !(rollback === "keep-writes" && startsEmpty)) return [];
+    if (!(rollback === "discard-writes" && keepsStore) && !(rollback === "keep-writes" && startsEmpty)) return [];
     return [
       {
         key: "rollback",
         found: `${rollback}, but carry is ${carry}`,
         expected:
-          rollback === true
+          rollback === "discard-writes"
             ? "false or keep-writes, because the server was already on Raft, and has no file storage to go back to [F80]"
             : "another rollback mode, because keep-writes is only possible with the migration methods migrate and none [F80]",
         fix: [

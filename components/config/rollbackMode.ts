@@ -1,33 +1,35 @@
 import { z } from "zod";
+import { MIGRATION_METHODS, type MethodName } from "./migrationMethod";
 
-/** The rollback modes that keep every write. Their names are also values of the config key `rollback`. */
+/** The rollback modes that keep every write. */
 export const WRITE_KEEPING_MODES = ["keep-writes", "one-node"] as const;
+/** The names of the modes are also values of the config key `rollback`. */
+export const ROLLBACK_MODES = [...WRITE_KEEPING_MODES, "discard-writes"] as const;
 
 export type WriteKeepingMode = (typeof WRITE_KEEPING_MODES)[number];
-export type RollbackMode = WriteKeepingMode | "discard-writes";
+export type RollbackMode = (typeof ROLLBACK_MODES)[number];
 
 /** The rollback modes that end on file storage. */
 export const TO_FILE_STORAGE: readonly RollbackMode[] = ["keep-writes", "discard-writes"];
 
 export const rollbackSchema = z
-  .literal([false, true, ...WRITE_KEEPING_MODES])
+  .literal([false, true, ...ROLLBACK_MODES])
   .default(false)
   .describe(
-    "rolls the migration back instead of continuing it: keep-writes (to the single server as it was, keeping every write), one-node (to one node on Raft, keeping every write), or true (to the file storage as it was at the cutover, losing all later writes)",
+    "rolls the migration back instead of continuing it: true or keep-writes (to the single server as it was, keeping every write), one-node (to one node on Raft, keeping every write), or discard-writes (to the file storage as it was at the cutover, losing all later writes)",
   );
 
 /**
  * Returns the rollback mode that the config key `rollback` requests, or undefined if it requests no rollback.
+ * The value `true` stands for the mode that goes back furthest and keeps every write.
  */
 export function requestedRollbackMode({
   rollback,
+  carry,
 }: {
   readonly rollback: z.output<typeof rollbackSchema>;
+  readonly carry: MethodName;
 }): RollbackMode | undefined {
-  return typeof rollback === "string" ? rollback : rollback ? "discard-writes" : undefined;
-}
-
-/** Returns the value of the config key `rollback` that requests a rollback mode. */
-export function rollbackValue(mode: RollbackMode): string {
-  return mode === "discard-writes" ? "true" : mode;
+  if (rollback !== true) return rollback || undefined;
+  return MIGRATION_METHODS[carry].fromFileStorage ? "keep-writes" : "one-node";
 }

@@ -3,12 +3,13 @@ import {
   ROLLBACK_END,
   isEntryOf,
   isForward,
+  isOfMigration,
   lastDone,
   type JournalEntry,
 } from "../cluster/journal";
 import type { MigrationConfig } from "../config/configSchema";
 import { MIGRATION_METHODS, type MigrationMethod } from "../config/migrationMethod";
-import type { RollbackMode } from "../config/rollbackMode";
+import { requestedRollbackMode, type RollbackMode } from "../config/rollbackMode";
 import { docsPath, rollback } from "../config/commands";
 import type { Obstacle } from "./step";
 import { phaseOf } from "./phase";
@@ -181,6 +182,23 @@ export function otherModeRefusal(entries: readonly JournalEntry[], mode: Rollbac
 /** Returns the rollback mode of the latest attempt at the current rollback. */
 export function currentRollbackMode(entries: readonly JournalEntry[]): RollbackMode {
   return entries.findLast(isEntryOf("rollback-begin", "act", "done"))?.observed.way ?? "discard-writes";
+}
+
+/**
+ * Replaces the value `true` of the config key `rollback` with the name of a mode. Up to release 1.5, that value discarded
+ * the writes and the journal recorded no mode for it. A rollback that was begun so finishes in that mode.
+ * @param history all entries, also those from before a rollback's end
+ */
+export function withNamedRollbackMode(
+  config: MigrationConfig,
+  history: readonly JournalEntry[],
+): MigrationConfig {
+  if (config.rollback !== true) return config;
+  const own = history.slice(history.findLastIndex(isOfMigration) + 1);
+  const wasBegunWithTrue =
+    currentRollbackMode(own) === "discard-writes" &&
+    own.filter(isEntryOf("rollback-begin", "act", "done")).some(({ observed }) => observed.way === undefined);
+  return { ...config, rollback: wasBegunWithTrue ? "discard-writes" : (requestedRollbackMode(config) ?? false) };
 }
 
 /**

@@ -12,7 +12,7 @@ import { jobResourcesSchema, trialSchema } from "../config/jobConfig";
 import { planParts } from "./evidence/planDigest";
 import { helmReleaseSchema, tlsSchema } from "../config/platformConfig";
 import { raftTiming } from "../config/raftClusterConfig";
-import { WRITE_KEEPING_MODES } from "../config/rollbackMode";
+import { requestedRollbackMode, WRITE_KEEPING_MODES } from "../config/rollbackMode";
 import { docsPath } from "../config/commands";
 
 /** The environment variable that contains a step's input, as JSON. The input contains no secret. */
@@ -180,7 +180,7 @@ const DECLARABLE = {
   /** Absent if the rollback discards the writes made on Raft. */
   rollbackMode: field(
     z.enum(WRITE_KEEPING_MODES).optional(),
-    ({ rollback }) => (typeof rollback === "string" ? rollback : undefined),
+    (config) => WRITE_KEEPING_MODES.find((mode) => mode === requestedRollbackMode(config)),
     "way",
   ),
   cleanup: field(z.strictObject({ fileData: z.string() }).optional(), (config) => config.cleanup),

@@ -90,7 +90,7 @@ describe("the gate, when a colleague without a token, rehearsal evidence or file
       it(`allows the cutover or a rollback with ${handover}, if ${state}`, async () => {
         const fixture = interrupted(proof);
         reach(fixture);
-        for (const rollback of [false, true, "keep-writes"])
+        for (const rollback of [false, "discard-writes", "keep-writes"])
           for (const token of Object.values(WITHOUT_TOKEN))
             assert.equal(await refusal(fixture, { rollback, ...key(), ...token() }), "");
       });
@@ -102,7 +102,7 @@ describe("the gate, when a colleague without a token, rehearsal evidence or file
         ["rollback-stop", "act"],
       ]);
       stop(fixture);
-      for (const rollback of [true, "keep-writes"])
+      for (const rollback of ["discard-writes", "keep-writes"])
         assert.equal(await refusal(fixture, { rollback, ...key() }), "");
     });
   }
@@ -118,7 +118,7 @@ describe("the gate, when a colleague without a token, rehearsal evidence or file
 
   it("refuses key shares of another key before a rollback stops the server", async () =>
     assert.match(
-      await refusal(interrupted(STORED), { rollback: true, ...sharesOf("aa".repeat(32)) }),
+      await refusal(interrupted(STORED), { rollback: "discard-writes", ...sharesOf("aa".repeat(32)) }),
       /rollback-key/,
     ));
 
@@ -134,7 +134,7 @@ describe("the gate, when a colleague without a token, rehearsal evidence or file
 
   it("requires a waiver of the check rollback-shares for a rollback with key holders, but only while the server on Raft is unsealed", async () => {
     const fixture = interrupted(STORED, [["unseal-0", "done"]]);
-    const settings = { rollback: true, unseal: "people" };
+    const settings = { rollback: "discard-writes", unseal: "people" };
     assert.match(await refusal(fixture, settings), /rollback-shares/);
     const waivers = [
       { check: "rollback-shares", reason: "The store was never rekeyed", expires: "2026-12-01" },

@@ -132,7 +132,7 @@ function endingRollback({ history, settings }: FoundMigration): MigrationConfig[
     !since.some(isEntryOf(["rollback-resume", "rollback-one-node"], "done"))
   )
     return false;
-  const rollback = rollbackSchema.safeParse(currentRollbackMode(since)).data ?? true;
+  const rollback = rollbackSchema.safeParse(currentRollbackMode(since)).data ?? false;
   const config = configSchema.parse({ stage: "network", replicas: settings.replicas, rollback });
   return isRolledBack(entries, config) ? false : rollback;
 }

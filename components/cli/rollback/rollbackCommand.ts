@@ -1,6 +1,6 @@
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
-import { rollbackValue, type RollbackMode } from "../../config/rollbackMode";
+import type { RollbackMode } from "../../config/rollbackMode";
 import { passphraseFor } from "../passphrase";
 import { stackConfig, stackName } from "../stackFile";
 import { createStageIo, isVerbose } from "../stage/stageCommand";
@@ -98,7 +98,7 @@ export async function runRollback(
     name: "rollback",
     json: false,
     passphrase: await passphraseFor(stack, io),
-    settings: { rollback: rollbackValue(mode) },
+    settings: { rollback: mode },
   };
   if (mode !== "discard-writes") return previewAndRun(run, io);
   return previewAndRun(

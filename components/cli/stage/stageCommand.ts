@@ -5,7 +5,7 @@ import { MIGRATION_METHODS } from "../../config/migrationMethod";
 import { VERBOSE } from "../../gate/report";
 import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { deliveryInfo } from "../../release/deliveryInfo";
-import { isRolledBack } from "../../run/rollbackState";
+import { isRolledBack, withNamedRollbackMode } from "../../run/rollbackState";
 import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks";
 import { lastScreen } from "./lastScreen";
 import { writeReport } from "../report/reportCommand";
@@ -116,8 +116,12 @@ export function createStageIo(
   // A failure to print the status or to write the report is shown, but does not change the stage's result.
   const showFailureOnly = (work: () => Promise<void>) => work().catch((error: Error) => show(error.message));
   const requestsRollback = () => (tryRead(() => stackConfig(folder, stack).rollback) ?? false) !== false;
-  const hasRolledBack = async () =>
-    requestsRollback() && isRolledBack(await liveJournal(folder, stack), stackConfig(folder, stack));
+  const hasRolledBack = async () => {
+    if (!requestsRollback()) return false;
+    // If the cluster cannot be read, the preflight gate reports that later.
+    const history = (await liveHistory(folder, stack)) ?? [];
+    return isRolledBack(currentEntries(history), withNamedRollbackMode(stackConfig(folder, stack), history));
+  };
   const configuredStage = () =>
     STAGES.find((one) => one === tryRead(() => stackValues(folder, stack)["stage"]));
   return {
@@ -222,14 +226,6 @@ function isOfEarlierStage(folder: string, stack: string, step: string): boolean 
   if (config === undefined) return false;
   const earlier: readonly string[] = STAGES.slice(0, STAGES.indexOf(config.stage));
   return stepsForConfig(config).some(({ id, stage }) => id === step && earlier.includes(stage));
-}
-
-/**
- * Reads the journal entries since the last rollback. Returns none if the cluster cannot be read; the
- * preflight gate reports that later.
- */
-async function liveJournal(folder: string, stack: string): Promise<readonly JournalEntry[]> {
-  return currentEntries((await liveHistory(folder, stack)) ?? []);
 }
 
 /** Returns true while the first attempt of the copy runs. A pod that cannot start is not copying. */

@@ -2,7 +2,7 @@
 // the steps themselves need only the cluster.
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
-import { requestedRollbackMode } from "../../config/rollbackMode";
+import { requestedRollbackMode, ROLLBACK_MODES } from "../../config/rollbackMode";
 import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress";
 import { diagnose } from "../../gate/diagnosis/diagnosis";
 import { valueOr } from "../../gate/read/observed";
@@ -22,7 +22,7 @@ export function withSettings(
   config: MigrationConfig,
   { rollback }: Readonly<Record<string, string>>,
 ): MigrationConfig {
-  const value = ([true, false, "keep-writes", "one-node"] as const).find((one) => String(one) === rollback);
+  const value = ([false, ...ROLLBACK_MODES] as const).find((one) => String(one) === rollback);
   return { ...config, rollback: value ?? config.rollback };
 }
 

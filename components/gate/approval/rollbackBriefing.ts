@@ -41,7 +41,7 @@ export function rollbackBriefing(state: ClusterState, config: MigrationConfig): 
     );
     return { lines, question: "Roll back the migration of" };
   }
-  if (config.rollback === true) {
+  if (config.rollback === "discard-writes") {
     const lines = [
       ...prose(`The rollback stops all servers, and starts ${first} on the old file storage.`),
       ...briefingRow("Outage", [unsealed, describeVolumeMove(state)].filter(Boolean).join("; ")),

@@ -91,9 +91,9 @@ const OUTAGE = "OpenBao is unavailable until that server is unsealed, so have th
  */
 function keyHolderOccasions(state: ClusterState, config: Settings): string[] {
   if (config.rollback === "one-node") return [];
-  if (config.rollback === "keep-writes")
+  if (config.rollback === "discard-writes") return [`rollback: ${config.release}-0. ${OUTAGE}`];
+  if (config.rollback)
     return ["rollback: a copy of the store, three times", `rollback: ${config.release}-0. ${OUTAGE}`];
-  if (config.rollback) return [`rollback: ${config.release}-0. ${OUTAGE}`];
   const observed = observedStage(state);
   const rounds = plannedRounds(roundSettings(state, config), valueOr(state.journal, []));
   const remaining = new Set(unsealRounds(state, config).map(({ id }) => id));

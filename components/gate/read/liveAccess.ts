@@ -7,6 +7,8 @@ import type { MigrationConfig } from "../../config/configSchema";
 import type { OpenBao, StatusClient } from "../../openbao/openBaoClient";
 import { locateRelease, renderedName } from "../../release/locateRelease";
 import { fileSizes } from "../../server/reviewerTokens";
+import { readJournalOf } from "../../run/releaseJournal";
+import { withNamedRollbackMode } from "../../run/rollbackState";
 import { volumeSearch } from "../../server/volumeStores";
 import type { ClusterAccess } from "./clusterState";
 import { observe } from "./observed";
@@ -70,8 +72,8 @@ export function contextOf(config: MigrationConfig, { kube }: Pick<ClusterAccess,
 }
 
 /**
- * Returns the config with the actual names of the StatefulSet and of the Helm release that installs it. If
- * they cannot be read, returns the config unchanged, and the checks report the problem.
+ * Returns the config with the actual names of the StatefulSet and of the Helm release that installs it, and with the
+ * name of the rollback's mode. If they cannot be read, returns the config unchanged, and the checks report the problem.
  */
 export async function located(
   config: MigrationConfig,
@@ -81,7 +83,8 @@ export async function located(
   const timeoutMs = groupTimeoutMs ?? config.readTimeoutSeconds * 1000;
   const seen = await observe("the release", timeoutMs, async () => {
     const named = await renderedName(kube, config);
-    return { named, found: await locateRelease(kube, named) };
+    const history = config.rollback === true ? await readJournalOf(kube, named) : [];
+    return { named: withNamedRollbackMode(named, history), found: await locateRelease(kube, named) };
   });
   if (!seen.known) return config;
   const { helmRelease: _asked, ...rest } = seen.value.named;

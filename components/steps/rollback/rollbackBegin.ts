@@ -43,11 +43,12 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     const entries = await ctx.journal.entries();
     const state = rollbackState(entries);
     const { release, status0, valuesSelectRaft } = await readServerState(ctx);
-    const { method, rollbackMode } = ctx.input;
+    const { method } = ctx.input;
+    const rollbackMode = modeOf(ctx);
     const source = method.fromFileStorage || !(await rendersRaft(ctx)) ? "file" : "raft";
     const otherMethod = rollbackMode === "one-node" ? undefined : methodRefusal(method, state, source);
     if (otherMethod !== undefined) return { state: "refuse", hazard: "F80", why: otherMethod };
-    const otherMode = otherModeRefusal(entries, rollbackMode ?? "discard-writes");
+    const otherMode = otherModeRefusal(entries, rollbackMode);
     if (otherMode !== undefined) return { state: "refuse", hazard: "F67", ...otherMode };
     const isChanged = hasMigrationValues(release, method);
     // A release that has the migration's values and lacks the annotation with which this program marks it as suspended was
@@ -108,8 +109,12 @@ export const rollbackBegin: Step<"rollback-begin", typeof READS> = {
     if (leavesRaft) await keepRunningImage(ctx);
   },
 
-  verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: ctx.input.rollbackMode }),
+  verify: async (ctx) => ({ ...(await waitUntilIdle(ctx)), way: modeOf(ctx) }),
 };
+
+function modeOf({ input }: Pick<StepContext<"rollbackMode">, "input">): RollbackMode {
+  return input.rollbackMode ?? "discard-writes";
+}
 
 function nothingDone(note: string): Observation<"rollback-begin"> {
   return { state: "done", observed: { note } };
@@ -125,6 +130,6 @@ async function hasBegun({ journal, input }: StepContext<"rollbackMode">): Promis
   const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
   return (
     done > entries.findLastIndex(isForward) &&
-    currentRollbackMode(entries) === (input.rollbackMode ?? "discard-writes")
+    currentRollbackMode(entries) === modeOf({ input })
   );
 }

@@ -93,7 +93,7 @@ describe("npm run status", () => {
   });
 
   it("never asks key holders to unseal Raft once the config asks for a rollback that discards the writes", async () => {
-    assert.equal((await statusIn(sealedInCutover(), { ...PEOPLE, rollback: true })).waitsFor, undefined);
+    assert.equal((await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "discard-writes" })).waitsFor, undefined);
   });
 
   it("offers the rollback that keeps the writes as soon as key holders may have unsealed Raft", async () => {
@@ -174,7 +174,7 @@ describe("npm run status", () => {
       ["rollback-resume", "done"],
       ["rollback-flux", "done"],
     ]);
-    const { next } = await statusIn(fixture, { rollback: true });
+    const { next } = await statusIn(fixture, { rollback: "discard-writes" });
     assert.deepEqual(next.commands, ["npm run stage -- prod verify"]);
   });
 

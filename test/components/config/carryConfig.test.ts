@@ -39,9 +39,9 @@ describe("the config of the migration methods", () => {
   it("is refused if it discards the writes with carry: none, or sets cleanup for methods that keep no file storage (F67)", () => {
     const cleanup = { fileData: "data-openbao-0" };
     const reseed = { discard: ["x"] };
-    assert.deepEqual(faults({ carry: "none", snapshot, rollback: true }), ["rollback"]);
+    assert.deepEqual(faults({ carry: "none", snapshot, rollback: "discard-writes" }), ["rollback"]);
     // The gate, and not the config, checks which storage the source had.
-    assert.deepEqual(faults({ carry: "reseed", reseed, rollback: true }), []);
+    assert.deepEqual(faults({ carry: "reseed", reseed, rollback: "discard-writes" }), []);
     for (const values of [
       { carry: "none", snapshot },
       { carry: "reseed", reseed },
@@ -49,7 +49,7 @@ describe("the config of the migration methods", () => {
       const git = { checkout: ".", helmRelease: "a.yaml" };
       assert.deepEqual(faults({ ...values, stage: "land", git, cleanup }), ["cleanup"]);
     }
-    assert.deepEqual(faults({ rollback: true }), []);
+    assert.deepEqual(faults({ rollback: "discard-writes" }), []);
     assert.equal(parseOptions(["--carry", "none", "--rollback", "cutover"]).rollbackMode, "one-node");
     assert.throws(
       () => parseOptions(["--carry", "restore", "--rollback", "cutover"]),
@@ -87,7 +87,7 @@ describe("the config of the migration methods", () => {
   });
 
   it("reports only the invalid key, and no conflict between that key and others", () => {
-    assert.deepEqual(faults({ carry: "everything", snapshot, rollback: true }), ["carry"]);
+    assert.deepEqual(faults({ carry: "everything", snapshot, rollback: "discard-writes" }), ["carry"]);
     assert.deepEqual(faults({ carry: "restore", snapshot: { file: {} } }), ["snapshot.file"]);
   });
 

@@ -98,7 +98,7 @@ describe("config keys of other types than string", () => {
   it("are refused with a plain description of the allowed values if they are invalid", () => {
     assert.match(
       finding(given(["rollback"], "yes please")).expected,
-      /^one of: false, true, keep-writes, one-node$/,
+      /^one of: false, true, keep-writes, one-node, discard-writes$/,
     );
     assert.match(finding(given(["replicas"], 0)).expected, /^at least 1$/);
     assert.match(finding(given(["stage"], "moon")).expected, /^one of: network, backup, /);

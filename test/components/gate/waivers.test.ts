@@ -112,7 +112,7 @@ describe("waivers", () => {
     const done = (await gateOf(raftFixture(), waive("quota-room"))).report;
     assert.equal(line.exec(findingLines(done).join("\n"))?.[1], "because the check's stage is done");
     assert.match(reportJson(done), /"waivers":\[\{"check":"quota-room"/);
-    const back = (await gateOf(raftFixture(), { ...waive("quota-room"), rollback: true })).report;
+    const back = (await gateOf(raftFixture(), { ...waive("quota-room"), rollback: "discard-writes" })).report;
     assert.equal(line.exec(findingLines(back).join("\n"))?.[1], "because this run has no such check");
   });
 

@@ -31,7 +31,7 @@ describe("the stages rollback and cleanup", () => {
   };
 
   it("create the rollback's steps in the plan's order, and no Kubernetes resource", async () => {
-    const config = configOf({ rollback: true, git: { checkout: "x", helmRelease: "y" } });
+    const config = configOf({ rollback: "discard-writes", git: { checkout: "x", helmRelease: "y" } });
     new RollbackStage("rollback", { config });
     const plan = stepsForConfig(config).filter((step) => step.stage === "rollback");
     await settle(plan.length);
@@ -54,7 +54,7 @@ describe("the stages rollback and cleanup", () => {
   });
 
   it("export the final outputs only after the last step of a rollback", async () => {
-    const config = configOf({ rollback: true });
+    const config = configOf({ rollback: "discard-writes" });
     const outputs = exportAfter(new RollbackStage("rollback", { config }).finished, "final");
     const stepsBefore = await new Promise((resolve) =>
       pulumi.output(outputs).apply(() => resolve(commands().length)),
@@ -67,12 +67,12 @@ describe("the stages rollback and cleanup", () => {
 
   it("run each rollback step again after a new migration attempt, although an earlier rollback is in Pulumi's state (F67)", async () => {
     const inputs: unknown[] = [];
-    const count = stepsForConfig(configOf({ rollback: true })).filter(
+    const count = stepsForConfig(configOf({ rollback: "discard-writes" })).filter(
       (step) => step.stage === "rollback",
     ).length;
     for (const movedAt of ["2026-11-24T08:00:00Z", "2026-11-24T09:00:00Z"]) {
       made.length = 0;
-      new RollbackStage("rollback", { config: configOf({ rollback: true }), attemptTime: movedAt });
+      new RollbackStage("rollback", { config: configOf({ rollback: "discard-writes" }), attemptTime: movedAt });
       await settle(count);
       inputs.push(...commands().map((one) => JSON.stringify(one.inputs["environment"])));
     }
@@ -95,7 +95,7 @@ describe("the stages rollback and cleanup", () => {
   });
 
   it("stop the server in a rollback before any file is moved, and compare the data before they resume what was paused", () => {
-    const plan = stepsForConfig(configOf({ rollback: true })).filter((step) => step.stage === "rollback");
+    const plan = stepsForConfig(configOf({ rollback: "discard-writes" })).filter((step) => step.stage === "rollback");
     const ids = plan.map((step) => step.id);
     assert.ok(ids.indexOf("rollback-stop") < ids.indexOf("rollback-swap"));
     assert.ok(ids.indexOf("rollback-swap") < ids.indexOf("rollback-values"));

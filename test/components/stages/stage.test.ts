@@ -224,7 +224,7 @@ describe("the resources within a stage (F52)", () => {
 
   it("depend on each other in a single chain in a rollback", () =>
     assertChain(
-      () => new RollbackStage("rollback", { config: { ...config, rollback: true } }),
+      () => new RollbackStage("rollback", { config: { ...config, rollback: "discard-writes" } }),
       "rollback-rollback-begin",
     ));
 

@@ -40,10 +40,10 @@ export function unsafeRestarts(remedy: readonly RemedyPart[], { startFaults }: W
 /** A user whose config asks to discard the writes may be told how to finish that. */
 export function lostWrites(remedy: readonly RemedyPart[], world: World): string[] {
   const text = remedy.map(textOf).join("\n");
-  const discards = /--discard-writes|rollback(?:=| to | )true/.test(text);
+  const discards = /discard-writes/.test(text);
   const deleted = /delete pvc (.*)/.exec(text)?.[1]?.split(" ") ?? [];
   return [
-    ...(discards && world.canKeepWrites && world.config["rollback"] !== true ? ["discards writes"] : []),
+    ...(discards && world.canKeepWrites && world.config["rollback"] !== "discard-writes" ? ["discards writes"] : []),
     ...deleted.filter((claim) => world.liveClaims.includes(claim)).map((claim) => `deletes ${claim}`),
   ];
 }

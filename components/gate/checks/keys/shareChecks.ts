@@ -41,7 +41,7 @@ export const shareChecks: readonly Check[] = [
         const found = `${place} has ${amount(keyFile.count, "key share")}`;
         const seal = sealOf(state);
         // A rollback to the old file storage needs that store's shares, whose number differs after a rekey.
-        if (seal?.initialized !== true || config.rollback === true) return pass(found, expected);
+        if (seal?.initialized !== true || config.rollback === "discard-writes") return pass(found, expected);
         const problem = problemOfCount(keyFile, seal);
         return problem === undefined ? pass(found, expected) : fail(`${found}, but ${problem}`, expected);
       });

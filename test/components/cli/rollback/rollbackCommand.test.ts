@@ -40,14 +40,14 @@ describe("npm run rollback", () => {
     for (const answer of ["y", undefined])
       assert.deepEqual(await run(answer, "--discard-writes"), [
         STAGE_EXIT.refused,
-        "draft rollback=true",
+        "draft rollback=discard-writes",
         "preview",
         "count",
       ]);
   });
 
   it("counts the writes before it asks, and counts them again and saves a snapshot before it discards them", async () => {
-    const calls = ["draft rollback=true", "preview", "count", "count", "save", "set rollback=true", "up"];
+    const calls = ["draft rollback=discard-writes", "preview", "count", "count", "save", "set rollback=discard-writes", "up"];
     assert.deepEqual(await run("yes", "--discard-writes"), [STAGE_EXIT.done, ...calls]);
   });
 

@@ -45,13 +45,13 @@ describe("the steps that end an outage without Pulumi", () => {
       (await stepsAfter(rollingBack("keep-writes"), { rollback: "keep-writes" }))?.at(-1),
       "rollback-unseal",
     );
-    assert.equal((await stepsAfter(rollingBack(), { rollback: "true" }))?.at(-1), "rollback-unseal");
+    assert.equal((await stepsAfter(rollingBack(), { rollback: "discard-writes" }))?.at(-1), "rollback-unseal");
   });
 
   it("start a new rollback only if it keeps every write, and never change a rollback to discarding them", async () => {
     assert.equal((await stepsAfter(STOPPED, { rollback: "keep-writes" }))?.[0], "rollback-begin");
-    assert.deepEqual(await stepsAfter(STOPPED, { rollback: "true" }), []);
-    assert.deepEqual(await stepsAfter(rollingBack("keep-writes"), { rollback: "true" }), []);
+    assert.deepEqual(await stepsAfter(STOPPED, { rollback: "discard-writes" }), []);
+    assert.deepEqual(await stepsAfter(rollingBack("keep-writes"), { rollback: "discard-writes" }), []);
   });
 
   it("are none if there is no outage, or if the config asks for a stage during a rollback", async () => {

@@ -224,7 +224,7 @@ describe("the briefing that the command stage shows before it asks for approval"
   });
 
   it("says that a rollback does not stop the server if it already runs on file storage again", async () => {
-    const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), { rollback: true });
+    const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), { rollback: "discard-writes" });
     assert.match(text, /runs on file storage, and is not stopped. Roll back the migration of$/);
   });
 
@@ -252,7 +252,7 @@ describe("the briefing that the command stage shows before it asks for approval"
   });
 
   it("says which writes are lost in a rollback that discards them, and asks whether to discard them", async () => {
-    const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: true });
+    const text = await briefed(withJournal(raftFixture(), UNTIL_UNSEAL), { rollback: "discard-writes" });
     assert.match(
       text,
       /LOST every write since 2026-11-24T08:05:00.000Z, 55 minutes ago Not counted .*rotated and changed passwords.*will reject the old one DISCARD the writes on Raft of$/,

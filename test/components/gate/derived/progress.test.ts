@@ -187,7 +187,7 @@ describe("the gate of a rollback, if the source was already on Raft (F67),", () 
 
 describe("the gate of a rollback, if the journal is lost (F67),", () => {
   it("still refuses to roll back a migration that has landed, even if the release was paused again since", async () => {
-    const row = await rows(raftFixture(), { stage: "verify", rollback: true });
+    const row = await rows(raftFixture(), { stage: "verify", rollback: "discard-writes" });
     assert.match(
       row("rollback-not-landed"),
       /^FAIL the migration was made permanent by stage land, .* would be lost/,

@@ -48,14 +48,14 @@ describe("a cutover whose run died during the server's restart", () => {
     });
 
     it(`can be continued or rolled back without the gate blocking if ${LABELS[state]}`, async () => {
-      for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }, { rollback: true }]) {
+      for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }, { rollback: "discard-writes" }]) {
         const { report } = await unwatchedCutover(state).gate(configOf(values));
         assert.equal(blocks(report), false, formatReport(report));
       }
     });
 
     it(`gets a warning for a rollback that discards writes if ${LABELS[state]}, because an earlier pod may have served`, async () => {
-      const row = await gateRow(unwatchedCutover(state), "rollback-loss", { rollback: true });
+      const row = await gateRow(unwatchedCutover(state), "rollback-loss", { rollback: "discard-writes" });
       assert.equal(row.outcome, "WARN");
     });
   }

@@ -82,7 +82,7 @@ describe("check selinux-enforced (F22)", () => {
 
   it("blocks neither a migration that is past its cutover, nor a rollback", async () => {
     assert.equal(await outcome(onBottlerocket(0, raftFixtureAfter("replicas")), { stage: "verify" }), "NONE");
-    const { report } = await onBottlerocket().gate(configOf({ rollback: true }));
+    const { report } = await onBottlerocket().gate(configOf({ rollback: "discard-writes" }));
     assert.ok(!report.rows.some(({ check }) => check.id === "selinux-enforced"));
   });
 });

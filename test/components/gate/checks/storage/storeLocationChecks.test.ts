@@ -310,7 +310,7 @@ describe("delivery helm, if another tool may own the Helm release (I1)", () => {
 
   it("is not refused for a migration that has already begun, or for a rollback", async () => {
     const fixture = byK3s(helmFixture());
-    assert.equal((await fit(fixture, { rollback: true })).outcome, "PASS");
+    assert.equal((await fit(fixture, { rollback: "discard-writes" })).outcome, "PASS");
     journalled(fixture, "pause", {});
     assert.equal((await fit(fixture)).outcome, "PASS");
   });

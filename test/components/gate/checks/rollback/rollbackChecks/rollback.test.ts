@@ -19,7 +19,7 @@ import {
   type GateFixture,
 } from "../../../../../support/fixtures/gateFixture";
 
-const config = configOf({ stage: "replicas", rollback: true });
+const config = configOf({ stage: "replicas", rollback: "discard-writes" });
 const MOVED = [
   ["stop", "done"],
   ["carry", "done"],
@@ -102,7 +102,7 @@ describe("the gate of a rollback (hazard F67)", () => {
   it("allows the rollback of a reseed, whatever key the Secret has, but only if the source was on file storage (F67)", async () => {
     const reseed = configOf({
       stage: "replicas",
-      rollback: true,
+      rollback: "discard-writes",
       carry: "reseed",
       reseed: { discard: ["secret/"] },
     });
@@ -153,7 +153,7 @@ describe("the gate of a rollback (hazard F67)", () => {
 
   it("ignores an expired waiver for a check of the migration", async () => {
     const waivers = [{ check: "source-unsealed", reason: "r", expires: "2026-01-01" }];
-    const back = configOf({ stage: "replicas", rollback: true, waivers });
+    const back = configOf({ stage: "replicas", rollback: "discard-writes", waivers });
     assert.equal(blocks(await judge(moved(), back)), false);
     assert.equal(blocks(await judge(moved(), configOf({ stage: "replicas", waivers }))), true);
   });
@@ -171,7 +171,7 @@ describe("the gate of a rollback (hazard F67)", () => {
       /shares were not/,
       ({ kube }) =>
         kube.put(JOURNAL, journalOf(["key-proof", "done", ANOTHER_KEY], ...MOVED, ["unseal-0", "done"])),
-      configOf({ stage: "replicas", rollback: true, unseal: "people" }),
+      configOf({ stage: "replicas", rollback: "discard-writes", unseal: "people" }),
     ],
     [
       "rollback-not-landed",
@@ -328,7 +328,7 @@ describe("the config parser, for rollback and cleanup,", () => {
   const git = { checkout: "x", helmRelease: "y" };
 
   it("requires no Git checkout for a rollback", () =>
-    assert.deepEqual(keys({ stage: "land", rollback: true }), []));
+    assert.deepEqual(keys({ stage: "land", rollback: "discard-writes" }), []));
 
   it("accepts cleanup at stage land with the name of the first server's claim", () =>
     assert.deepEqual(keys({ stage: "land", git, cleanup: { fileData: "data-openbao-0" } }), []));
@@ -336,7 +336,7 @@ describe("the config parser, for rollback and cleanup,", () => {
   it("refuses cleanup with another claim's name, before stage land, or together with rollback, and reports all three at once", () => {
     const cleanup = { fileData: "data-openbao-1" };
     assert.deepEqual(keys({ stage: "land", git, cleanup }), ["openbao-migration:cleanup.fileData"]);
-    assert.deepEqual(keys({ stage: "verify", rollback: true, cleanup }), [
+    assert.deepEqual(keys({ stage: "verify", rollback: "discard-writes", cleanup }), [
       "openbao-migration:cleanup",
       "openbao-migration:cleanup",
       "openbao-migration:cleanup.fileData",
