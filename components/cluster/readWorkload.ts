@@ -301,6 +301,8 @@ export interface PodView {
   readonly waitingFor?: string;
   /** True if the server has exited and has not become ready since. */
   readonly isCrashing: boolean;
+  /** Present if the server has exited at least once in this pod. */
+  readonly hasRestarted?: true;
   /** The state of the init container that copies the data to Raft. Only the pod of the cutover has one. */
   readonly copy?: CopyState;
   /** For how many seconds the pod's init containers ran, without those of the copy. */
@@ -345,6 +347,7 @@ export function podView(object: unknown, release: string): PodView | undefined {
     container: textAt(server, "name") ?? "",
     ...(waitingFor !== undefined && { waitingFor }),
     isCrashing: isCrashing(status),
+    ...(at(status, "lastState", "terminated") !== undefined && { hasRestarted: true }),
     ...(copy !== undefined && { copy }),
     initSeconds: initSeconds(object),
     image: textAt(server, "image") ?? "",

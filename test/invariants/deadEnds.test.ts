@@ -349,6 +349,26 @@ describe("if Pulumi cannot open the stack while OpenBao is down, so that steps m
       assert.equal((await user.status()).servers[0]?.storage, "file");
     }));
 
+  const NEVER_ACTIVE: Record<string, Parameters<typeof afterFault>[2]> = {
+    "is unsealed and never leads": async (_, { servers }) =>
+      void Object.assign(servers.running.get("openbao-0")!, { sealed: false, isStranger: true }),
+    "is sealed again after a crash": async (_, { kube }) => {
+      const lastState = { terminated: { exitCode: 2 } };
+      const server = { name: "openbao", ready: true, restartCount: 1, state: { running: {} }, lastState };
+      kube.patch(`${NS}/pods/openbao-0`, { status: { containerStatuses: [server] } });
+    },
+  };
+  for (const [state, arrange] of Object.entries(NEVER_ACTIVE))
+    it(`a rollback ends the outage of a cutover whose server on Raft ${state}`, () =>
+      afterFault(CUTOVER, { kind: "dies", call: IN_COPY }, async (user, cluster) => {
+        await arrange(user, cluster);
+        assert.notEqual(await user.endOutageWithoutStack({}), "steps");
+        assert.equal(await user.endOutageWithoutStack(KEEP_WRITES), "steps");
+        await settle();
+        assert.equal(cluster.services.whyNotServed(), undefined);
+        assert.equal((await user.status()).servers[0]?.storage, "file");
+      }));
+
   it("a takeover of the migration by a new stack is offered if the user's old Helm values have taken the quorum from a server that still runs", () =>
     afterFault(
       {

@@ -1,10 +1,11 @@
 // Ends an outage without Pulumi. Its backend or its secrets provider may need the OpenBao that a run has stopped, and
 // the steps themselves need only the cluster.
+import { isEntryOf } from "../../cluster/journal";
 import type { MigrationConfig } from "../../config/configSchema";
 import { migrationMethod } from "../../config/migrationMethod";
 import { requestedRollbackMode, ROLLBACK_MODES } from "../../config/rollbackMode";
 import { isStoppedByRun, phaseIn, pod0 } from "../../gate/derived/progress";
-import { diagnose } from "../../gate/diagnosis/diagnosis";
+import { diagnose, type Diagnosis } from "../../gate/diagnosis/diagnosis";
 import { valueOr } from "../../gate/read/observed";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { stepsForConfig } from "../../run/plan";
@@ -26,11 +27,26 @@ export function withSettings(
   return { ...config, rollback: value ?? config.rollback };
 }
 
-/** Returns true if OpenBao is known to be down while the journal has an open outage. An unsealed server may be about to lead. */
+/** Returns true if the user asks to leave a cutover in which the server has not become active on Raft. */
+function givesUpCutover(facts: StatusFacts, config: MigrationConfig): boolean {
+  return requestedRollbackMode(config) === "keep-writes" && phaseIn(facts).name === "switching";
+}
+
+function isAnyUnsealed({ servers }: StatusFacts): boolean {
+  return Object.values(servers).some((one) => one.known && !one.value.seal.sealed);
+}
+
+/** Returns true if OpenBao is known to be down while the journal has an open outage. */
 function isDown(facts: StatusFacts, config: MigrationConfig): boolean {
   if (whyUnread(facts) !== undefined || phaseIn(facts).outage === undefined) return false;
-  const isUnsealed = Object.values(facts.servers).some((one) => one.known && !one.value.seal.sealed);
-  return diagnose(facts, config).served === false && !isUnsealed;
+  // An unsealed server may be about to lead, so only a user who gives up on it may have it stopped.
+  return diagnose(facts, config).served === false && (!isAnyUnsealed(facts) || givesUpCutover(facts, config));
+}
+
+/** Returns true if an unseal has not made the server on Raft active, so that another one is no way out. */
+function hasUnsealFailed(facts: StatusFacts, { failsSetup }: Diagnosis): boolean {
+  const isRecorded = valueOr(facts.journal, []).some(isEntryOf("unseal-0", "failed"));
+  return isRecorded || failsSetup === true || pod0(facts)?.hasRestarted === true || isAnyUnsealed(facts);
 }
 
 /**
@@ -44,16 +60,18 @@ export function stepsThatEndOutage(
   config: MigrationConfig,
   isUndo: boolean,
 ): StepRecord[] | "unseal" | undefined {
-  const { state, served, acceptsKey, needsNoRun } = diagnose(facts, config);
+  const diagnosis = diagnose(facts, config);
+  const { state, served, acceptsKey, needsNoRun } = diagnosis;
+  const leavesRaft = isUndo || (givesUpCutover(facts, config) && hasUnsealFailed(facts, diagnosis));
   const { isRollingBack, outage } = phaseIn(facts);
   // A step that began to stop the server may have changed nothing. The server is then only sealed or restarting.
   const isSwitched = outage?.of === "cutover" && valueOr(facts.renderedStorage, undefined) !== "file";
   const isStopped = state === "stopped" && (isStoppedByRun(facts) || isSwitched);
   const pod = pod0(facts);
   const isStuck = pod?.node === "" || /Err|Image/.test(pod?.waitingFor ?? "");
-  const isOwn = isStopped && isDown(facts, config) && (isUndo || isStuck || !needsNoRun);
+  const isOwn = isStopped && isDown(facts, config) && (leavesRaft || isStuck || !needsNoRun);
   if (served !== false) return undefined;
-  if (acceptsKey && !(isOwn && isUndo)) return "unseal";
+  if (acceptsKey && !(isOwn && leavesRaft)) return "unseal";
   if (!isOwn) return isRollingBack ? [] : undefined;
   const mode = requestedRollbackMode(config);
   const isAllowed =
