@@ -110,9 +110,10 @@ filter_crash_leftovers() {
 }
 
 # Prints the SHA-256 and path of each mount table of the file storage in folder $1, sorted. File storage keeps
-# each table of each namespace in a single entry.
+# each table of each namespace in a single entry. A folder such as namespaces/UUID.bak is the user's.
 hash_mount_tables() {
-  (cd "$1" && for folder in core namespaces/*/core; do
+  # shellcheck disable=SC2231 # UUID_GLOB is meant as a pattern.
+  (cd "$1" && for folder in core namespaces/$UUID_GLOB/core; do
     for name in mounts auth local-mounts local-auth; do
       [ ! -f "$folder/_$name" ] || sha256sum "$folder/_$name"
     done
@@ -122,7 +123,8 @@ hash_mount_tables() {
 # Replaces the links to the mount tables in $VIEW, the folder that `bao operator migrate` reads, with links to
 # the tables in folder $1.
 replace_tables() {
-  for path in "$VIEW"/core "$VIEW"/namespaces/*/core; do
+  # shellcheck disable=SC2231
+  for path in "$VIEW"/core "$VIEW"/namespaces/$UUID_GLOB/core; do
     for name in mounts auth local-mounts local-auth; do
       [ ! -e "$path/_$name" ] || omit_from_view "${path#"$VIEW"/}/_$name"
     done

@@ -31,7 +31,7 @@ import { tempFolder } from "../support/tempFolder";
 /** What the old server acknowledged just before its stop: a new entry in a new folder, and an overwritten one. */
 const LAST_WRITES: Entries = { "logical/m1/new/_last": entry("last"), "logical/m1/_one": entry("changed") };
 const RAFT_WRITES: Entries = { "logical/m1/_on-raft": entry("raft") };
-const NAMESPACE_TABLE = "namespaces/n1/core/mounts/_m2";
+const NAMESPACE_TABLE = "namespaces/0a1b2c3d-0000-4000-8000-0123456789ab/core/mounts/_m2";
 const EXIT_TABLES_CHANGED = { carry: 27, carryBack: 26 };
 
 /**
@@ -222,7 +222,7 @@ describeOnLoopDisk("with a power failure at any point of a Job's script (F18),",
   });
 
   it("trial.sh leaves mount tables that are either complete, or refused by carry.sh until the trial is repeated", () => {
-    volume.put("namespaces/n1/core/_mounts", entry("joined"));
+    volume.put("namespaces/0a1b2c3d-0000-4000-8000-0123456789ab/core/_mounts", entry("joined"));
     onEach(failuresDuring(TRIAL), {
       "the carry": () => {
         if (volume.job(CARRY_WITH_TABLES).code === EXIT_TABLES_CHANGED.carry) volume.complete(TRIAL);

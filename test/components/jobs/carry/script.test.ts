@@ -82,8 +82,9 @@ needs("Linux").describe("carry.sh", () => {
   });
 
   describe("after the trial migration has repaired the mount tables", () => {
-    const OLD = ["core/_mounts", "core/_auth", "namespaces/n1/core/_mounts", "namespaces/n1/core/_auth"];
-    const NEW = ["core/mounts/_m1", "namespaces/n1/core/mounts/_m2", "namespaces/n1/core/auth/_a1"];
+    const CHILD = "namespaces/0a1b2c3d-0000-4000-8000-0123456789ab";
+    const OLD = ["core/_mounts", "core/_auth", `${CHILD}/core/_mounts`, `${CHILD}/core/_auth`];
+    const NEW = ["core/mounts/_m1", `${CHILD}/core/mounts/_m2`, `${CHILD}/core/auth/_a1`];
     const KEEP = ".openbao-raft-migration";
     beforeEach(() => {
       script = new JobScript("carry.sh", {}, { TABLES: "repaired" });
@@ -101,8 +102,14 @@ needs("Linux").describe("carry.sh", () => {
       assert.equal(script.read("core/_mounts"), '{"Value":"core/_mounts"}');
     });
 
+    it("takes no table in the user's copy of a namespace's folder for a mount table", () => {
+      script.put(`${CHILD}.bak/core/_mounts`, script.read(`${CHILD}/core/_mounts`));
+      script.succeeds(COPYING_BAO);
+      assert.equal(promoted(), true);
+    });
+
     it("fails and installs no Raft store if a mount table has changed since the trial", () => {
-      script.put("namespaces/n1/core/_mounts", '{"Value":"one more"}');
+      script.put(`${CHILD}/core/_mounts`, '{"Value":"one more"}');
       assert.deepEqual(script.run(COPYING_BAO).code, 27);
       assert.equal(promoted(), false);
     });
