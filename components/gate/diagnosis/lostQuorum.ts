@@ -153,18 +153,30 @@ function recover(facts: StatusFacts, config: MigrationConfig, stores: readonly R
   return [
     others.length === 0
       ? `Only claim data-${newest.pod} has data, with every write that reached its server.`
-      : `No other claim has newer data than data-${newest.pod}. The recovery sets aside the store of ${namesOf(others)}.`,
+      : `No other claim has a longer log than data-${newest.pod}. The recovery sets aside the store of ${namesOf(others)}.`,
+    ...doubtAbout(newest, others),
     `To recover from that volume with OpenBao's peers.json, follow ${docsPath("lost-quorum.md")}, with these names:`,
     variables(facts, config, { SURVIVOR: newest.pod, ...(path !== undefined && { STORE: path }) }),
   ];
 }
 
-/** The applied index counts first, because a former leader's log may end with entries that were never committed. */
+/** The longest log counts first: a write is acknowledged once most logs have it, before the followers apply it. */
 function byNewestData(
   { status: { raftIndex: a } }: Survivor,
   { status: { raftIndex: b } }: Survivor,
 ): number {
-  return (b?.applied ?? 0) - (a?.applied ?? 0) || (b?.last ?? 0) - (a?.last ?? 0);
+  return (b?.last ?? 0) - (a?.last ?? 0) || (b?.applied ?? 0) - (a?.applied ?? 0);
+}
+
+/** No status shows the term of a log's last entry, which alone could decide between these stores. */
+function doubtAbout(newest: Survivor, others: readonly Survivor[]): string[] {
+  const applied = ({ status }: Survivor): number => status.raftIndex?.applied ?? 0;
+  const rival = others.toSorted((a, b) => applied(b) - applied(a)).find((one) => applied(one) > applied(newest));
+  return rival === undefined
+    ? []
+    : [
+        `${rival.pod} has applied more entries. If ${newest.pod} was the leader and was cut off from the others before the failure, its log ends with writes that were never acknowledged. Only in that case, set SURVIVOR to ${rival.pod}.`,
+      ];
 }
 
 /** The shell variables that the commands of the manual use. */

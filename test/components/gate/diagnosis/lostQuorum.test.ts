@@ -95,14 +95,16 @@ describe("the diagnosis of a lost quorum", () => {
       assert.doesNotMatch(text, HARMFUL);
     });
 
-  for (const [title, applied, survivor] of [
-    ["the longer log, if the applied indexes are equal", 49, 1],
-    ["the higher applied index, although the other log is longer", 48, 0],
+  for (const [title, applied, hasDoubt] of [
+    ["the longer log, if the applied indexes are equal", 49, false],
+    ["the longer log, and names the other choice, if the other server has applied more", 48, true],
   ] as const)
     it(`prefers ${title}`, async () => {
       const cluster = leaderless(49, applied, "empty", "empty", "empty");
       cluster.server(1).lastIndex = 60;
-      assert.match((await screenOf(cluster.fixture)).text, new RegExp(`SURVIVOR=openbao-${survivor} `));
+      const { text } = await screenOf(cluster.fixture);
+      assert.match(text, /SURVIVOR=openbao-1 /);
+      assert.equal(/Only in that case, set SURVIVOR to openbao-0/.test(text), hasDoubt);
     });
 
   for (const [servers, state, says] of [
