@@ -22,7 +22,9 @@ export async function renewLogin(
   const user = config.getCurrentUser();
   const old = await loginExpiry(config);
   let failure = await config.pluginAuthenticator?.renew(user);
-  const isEnding = (await loginExpiry(config)) <= old && old - Date.now() <= SHORTEST_MS;
+  // Both tests below use this time, so that a login cannot pass the first and fail the second.
+  const shortUntil = Date.now() + SHORTEST_MS;
+  const isEnding = (await loginExpiry(config)) <= old && old <= shortUntil;
   if (isEnding && failure === undefined && (user?.exec ?? user?.authProvider) && (await isAvailable())) {
     log(`${describeExpiry(old)}. The server keeps running until that login has expired and is renewed`);
     await delay(Math.max(0, old - Date.now()) + ROUNDING_MS);
@@ -31,7 +33,7 @@ export async function renewLogin(
   const expiry = await loginExpiry(config);
   const expires = describeExpiry(expiry);
   if (expires === undefined || !(await isAvailable())) return;
-  if (failure === undefined && expiry - Date.now() > (expiry > old ? 0 : SHORTEST_MS)) return log(expires);
+  if (failure === undefined && expiry > (expiry > old ? Date.now() : shortUntil)) return log(expires);
   throw new Refused(
     `the server was not stopped, because ${expires}, and ${failure?.message ?? "was not renewed"}`,
     "F11",

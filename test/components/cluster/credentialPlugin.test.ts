@@ -177,6 +177,16 @@ describe("the Kubernetes login, through a credential plugin or with a fixed toke
     assert.match(await renew(loadKubeConfig()), /expires within 5 min/);
   });
 
+  it("allows the server's stop if a cached token falls below two minutes while the server is asked", async () => {
+    useCachingPlugin(150);
+    const { now } = Date;
+    const isAvailable = async () => Boolean((Date.now = () => now() + 40_000));
+    const logged: string[] = [];
+    const ctx = { kube: { config: loadKubeConfig() }, log: (line: string) => void logged.push(line) };
+    await renewLogin(ctx, isAvailable).finally(() => (Date.now = now));
+    assert.match(logged.join(), /expires within/);
+  });
+
   it("allows the server's stop at once if the plugin issues a new short-lived token on every run, and says when that one expires", async () => {
     const [first, second] = [0.5, 1.5].map((minutes) =>
       JSON.stringify({ status: { token: "example", expirationTimestamp: inMinutes(minutes) } }),
