@@ -10,7 +10,7 @@ import {
   passphrasePath,
   usesSavedPassphrase,
 } from "../config/savedPassphrase";
-import { stackFile } from "./stackFile";
+import { readStackFile } from "./stackFile";
 
 /** The environment variables that give Pulumi a passphrase. Empty if Pulumi needs none from this program. */
 export type PassphraseEnv = Readonly<Record<string, string>>;
@@ -70,7 +70,7 @@ export function savedPassphraseEnv(folder: string, stack: string): PassphraseEnv
 /** Returns `encryptionsalt` from the stack's config file. Pulumi writes it if the stack uses a passphrase. */
 function readEncryptionSalt(folder: string, stack: string): string | undefined {
   try {
-    return /^encryptionsalt\s*:(.*)/m.exec(readTextFile(stackFile(folder, stack)))?.[1]?.trim();
+    return /^encryptionsalt\s*:(.*)/m.exec(readStackFile(folder, stack))?.[1]?.trim();
   } catch {
     // The file cannot be read. Pulumi will report what is wrong with the stack.
     return undefined;

@@ -4,7 +4,8 @@ import { basename, join } from "node:path";
 import { parse, YAMLParseError } from "yaml";
 import { at, isMap } from "../cluster/fields";
 import { clean } from "../text/text";
-import { readTextFile } from "../local/textFile";
+import { readSmallFile } from "../local/textFile";
+import { MAX_CONFIG_BYTES } from "../config/configValue";
 import { configKey, configSchema, type MigrationConfig } from "../config/configSchema";
 import { configValues, parseConfig, plainConfig } from "../config/readConfig";
 import { PLACE_KEYS, readableConfig, topKey } from "../config/readableConfig";
@@ -27,6 +28,16 @@ export function stackFile(folder: string, stack: string): string {
   return join(folder, `Pulumi.${stack.split("/").at(-1)}.yaml`);
 }
 
+/** @throws Error that names the file */
+export function readStackFile(folder: string, stack: string): string {
+  const file = stackFile(folder, stack);
+  try {
+    return readSmallFile(file, MAX_CONFIG_BYTES);
+  } catch (cause) {
+    throw new Error(`${file} ${(cause as Error).message}. Correct or restore it.`, { cause });
+  }
+}
+
 /**
  * Returns the config keys that a stack's file sets, in the form in which Pulumi passes them to the program.
  * @throws Error if the file does not exist, or is not valid YAML
@@ -39,10 +50,14 @@ export function stackValues(folder: string, stack: string): Record<string, unkno
       `There is no ${basename(file)} in ${folder}. Change to your project's folder, or create a project:\n  ${init}`,
     );
   }
+  // Pulumi also takes a single CR for the end of a line, and resolves merge keys.
+  const text = readStackFile(folder, stack).replace(/\r\n?/g, "\n");
   let document: unknown;
   try {
-    // Pulumi also takes a single CR for the end of a line, and resolves merge keys.
-    document = parse(readTextFile(file).replace(/\r\n?/g, "\n"), { merge: true });
+    // The parser's warnings would quote the file.
+    document = parse(text, { merge: true, logLevel: "error" });
+    // This throws for an alias inside its own anchor.
+    JSON.stringify(document);
   } catch (cause) {
     // The parser's message is not shown, because it quotes the file's content.
     const line = cause instanceof YAMLParseError ? cause.linePos?.[0].line : undefined;

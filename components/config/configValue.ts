@@ -1,5 +1,8 @@
 // Prepares config values for validation, and formats them for error messages.
 
+/** The size limit of a stack's config file. */
+export const MAX_CONFIG_BYTES = 1_000_000;
+
 /**
  * Returns a plain copy of the values in which any member named `length` that is an object has become text.
  * zod's `min` and `max` compare the `length` of any value that has one, and would crash on an object that

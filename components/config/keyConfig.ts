@@ -1,7 +1,7 @@
 import { z } from "zod";
 import { localPath } from "./carryConfig";
 
-const KEY_OR_TOKEN = /^(?:[0-9a-f]{32,}|(?:hv)?[sbr]\.[-\w.]{20,})$/i;
+const KEY_OR_TOKEN = /^(?:[0-9a-f]{32,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?:hv)?[sbr]\.[-\w.]{20,})$/i;
 
 /** The name of a key in a Secret or ConfigMap. */
 export const secretKey = z
@@ -19,9 +19,9 @@ const shareKeys = z
 /** An unseal key or key share in base64. A path of the same shape is accepted if it begins with "./". */
 const BASE64_KEY = /^[A-Za-z0-9+][A-Za-z0-9+/]{42}[A-Za-z0-9+/=]$/;
 
-/** The path of the key file. Messages print it, so it must not be the content of that file. */
+/** The path of the key file or the token file. Messages print it, so it must not be the content of that file. */
 export const keyFilePath = localPath.refine(
-  (path) => !path.split(/[\s,"]+/).some((word) => KEY_OR_TOKEN.test(word) || BASE64_KEY.test(word)),
+  (path) => !path.split(/[\s,"']+/).some((word) => KEY_OR_TOKEN.test(word) || BASE64_KEY.test(word)),
   "the path of a file, not its content",
 );
 
@@ -77,7 +77,7 @@ export const unsealConfigKeys = {
     .describe(
       "file on this machine with the output of bao operator init, or with the key shares; the program unseals with it instead of the key Secret, and uses its root token if there is no other (docs/seals.md)",
     ),
-  tokenFile: localPath
+  tokenFile: keyFilePath
     .optional()
     .describe(
       "file on this machine that contains the OpenBao token; it is used instead of the token in the key Secret",

@@ -111,6 +111,9 @@ export function plainConfig(all: Readonly<Record<string, string>>): Record<strin
   return Object.fromEntries(raw.filter(([, value]) => !NOT_SET.includes(value)));
 }
 
+/** Matches the config keys into which somebody may paste a key or a token in place of its name or path. */
+const MAY_HOLD_KEY = /^(?:keySecret|keyFile|tokenFile)/;
+
 type Issue = z.core.$ZodIssue;
 
 /** Converts one of zod's validation issues into findings for the report of the preflight checks. */
@@ -137,7 +140,7 @@ function schemaFindings(issue: Issue, values: unknown): ConfigFinding[] {
   return [
     {
       key,
-      found: at[0] === "keySecret" || at[0] === "keyFile" ? describeRedacted(value) : formatValue(value),
+      found: MAY_HOLD_KEY.test(String(at[0])) ? describeRedacted(value) : formatValue(value),
       expected: describeExpected(issue, value),
       fix: remedyForIssue(issue, formatConfigPath(at)),
     },
@@ -193,7 +196,7 @@ function missingPathFlagFinding(key: string, value: unknown): ConfigFinding {
   const isPrintable =
     typeof value !== "object" &&
     String(value).length <= 500 &&
-    !(/^key(?:Secret|File)/.test(key) && !secretKey.safeParse(String(value)).success);
+    !(MAY_HOLD_KEY.test(key) && !secretKey.safeParse(String(value)).success);
   return {
     key: configKey(key),
     found: "a key that was set without --path, so that Pulumi stored its whole path as one name",

@@ -1,7 +1,24 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 
 export function readTextFile(file: string): string {
   return decodeText(readFileSync(file));
+}
+
+/**
+ * Reads a file that the user has named, which may be the wrong one, and of any size.
+ * @throws Error whose message completes a sentence that begins with the file, and never quotes the content
+ */
+export function readSmallFile(file: string, maxBytes: number): string {
+  try {
+    const stats = statSync(file);
+    if (!stats.isFile()) throw new Error("is not a regular file");
+    if (stats.size > maxBytes) throw new Error(`has ${stats.size} bytes, but may have at most ${maxBytes}`);
+    return readTextFile(file);
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === undefined) throw cause;
+    throw new Error(code === "ENOENT" ? "does not exist" : `cannot be read (${code})`, { cause });
+  }
 }
 
 /**

@@ -1,12 +1,13 @@
 // Lists the sensitive files of a project, and makes Git ignore them. Each command and each run of Pulumi does
 // this first, so the rules exist before a step writes a file.
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
 import { delimiter, join, resolve, sep } from "node:path";
 import { parse } from "yaml";
 import { textAt } from "../cluster/fields";
 import { ignoreFolder, ignoreInput, ignoreOutput, repositoryOf } from "../local/gitIgnore";
-import { readTextFile } from "../local/textFile";
+import { MAX_CONFIG_BYTES } from "../config/configValue";
+import { readSmallFile } from "../local/textFile";
 import type { MigrationConfig } from "../config/configSchema";
 import { PASSPHRASE_FILE_VARIABLE } from "../config/savedPassphrase";
 import { fileHasCredential } from "../openbao/config/literalCredentials";
@@ -95,10 +96,10 @@ function settingOf(file: string, ...path: string[]): string | undefined {
   }
 }
 
-/** Returns an empty text for anything but a readable regular file. */
+/** Returns an empty text for anything but a small, readable, regular file. */
 function textOf(file: string): string {
   try {
-    return statSync(file).isFile() ? readTextFile(file) : "";
+    return readSmallFile(file, MAX_CONFIG_BYTES);
   } catch {
     return "";
   }

@@ -1,16 +1,13 @@
 // Reads the key file: the local file that the config key `keyFile` names. It has the output of
 // `bao operator init`, or only the key shares. No error from this file quotes the file's content.
-import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { clean } from "../../text/text";
-import { decodeText } from "../../local/textFile";
+import { readSmallFile } from "../../local/textFile";
 import { combinedKey, keysInText, NoKey, tokenInText, type UnsealKey } from "./keySecret";
 import { keyBytes } from "./shamir";
-import { storedKeys } from "./storedKeys";
+import { MAX_STORED_BYTES, storedKeys } from "./storedKeys";
 import { conceal, type Concealed } from "./concealed";
 
-/** Even the JSON output for 255 key shares, which is OpenBao's maximum, is smaller than this. */
-const MAX_BYTES = 100_000;
 const MAX_SHARES = 255;
 
 export interface KeyFileContent extends UnsealKey {
@@ -73,22 +70,9 @@ function problemOfSizes(shares: readonly string[]): string | undefined {
 
 /** @throws NoKey */
 function readText(file: string): string {
-  const path = resolve(file);
-  const place = describeKeyFile(path);
-  let descriptor: number | undefined;
   try {
-    // Without O_NONBLOCK, opening a named pipe would wait for a writer.
-    descriptor = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    const stats = fstatSync(descriptor);
-    if (!stats.isFile()) throw new NoKey(`${place} is not a regular file`);
-    if (stats.size > MAX_BYTES)
-      throw new NoKey(`${place} has ${stats.size} bytes, but a file with keys has at most ${MAX_BYTES}`);
-    return decodeText(readFileSync(descriptor));
+    return readSmallFile(file, MAX_STORED_BYTES);
   } catch (error) {
-    if (error instanceof NoKey) throw error;
-    const { code = "unknown error" } = error as NodeJS.ErrnoException;
-    throw new NoKey(`${place} ${code === "ENOENT" ? "does not exist" : `cannot be read (${code})`}`);
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
+    throw new NoKey(`${describeKeyFile(resolve(file))} ${(error as Error).message}`);
   }
 }

@@ -284,7 +284,7 @@ function problemOfKey(value: string): string | undefined {
   const isPlain = /^[\x21-\x7e]+$/.test(value);
   return isPlain
     ? undefined
-    : "is neither a single key or token, nor the complete output of initialising OpenBao once";
+    : "is neither a single key or token, nor one key share in each line, nor the complete output of initialising OpenBao once";
 }
 
 /** The keys that the init request returned. They exist only in memory until the caller saves them. */

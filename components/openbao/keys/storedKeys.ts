@@ -31,17 +31,22 @@ const KEY_FIELDS = [
   "recovery_keys_base64",
   "recovery_keys",
 ];
-/** The maximum number of characters that are parsed. Even the JSON output for 255 key shares is shorter. */
-const MAX_TEXT = 100_000;
+/** The size of the largest text that is parsed. Even the JSON output for 255 key shares, OpenBao's maximum, is shorter. */
+export const MAX_STORED_BYTES = 100_000;
 
 /**
- * Cleans up a single stored value by removing terminal colour codes, surrounding white space, and the quotes
- * that jq leaves.
+ * Cleans up a single stored value by removing terminal colour codes, comments, surrounding white space, and the
+ * quotes that jq leaves.
  */
 export function bareValue(text: string): string {
-  return stripVTControlCharacters(text)
+  return withoutComments(stripVTControlCharacters(text))
     .trim()
     .replace(/^(["'])([^"'\s]*)\1$/, "$2");
+}
+
+/** A comment begins with "#" at the start of a line or after white space. A single word is kept, because a token may look so. */
+function withoutComments(text: string): string {
+  return /^\S+$/.test(text.trim()) ? text : text.replace(/(?<!\S)#.*/g, "");
 }
 
 /**
@@ -49,10 +54,10 @@ export function bareValue(text: string): string {
  * an unknown format.
  */
 export function storedKeys(stored: string): StoredKeys | undefined {
-  if (stored.length > MAX_TEXT) return undefined;
+  if (stored.length > MAX_STORED_BYTES) return undefined;
   const text = stripVTControlCharacters(stored);
   return (
-    parseFields(jsonIn(text)) ?? parsePrintedOutput(text) ?? parseFields(yamlIn(text)) ?? parseKeyList(text)
+    parseKeyList(text) ?? parseFields(jsonIn(text)) ?? parsePrintedOutput(text) ?? parseFields(yamlIn(text))
   );
 }
 
@@ -108,7 +113,7 @@ function parsePrintedOutput(text: string): StoredKeys | undefined {
 
 /** Parses a plain list of key shares: one per line, separated by commas, or as a JSON array. */
 function parseKeyList(text: string): StoredKeys | undefined {
-  const keys = text.split(/[\s,"[\]]+/).filter((one) => one !== "");
+  const keys = withoutComments(text).split(/[\s,"[\]]+/).filter((one) => one !== "");
   const areKeys = keys.length > 0 && keys.every((key) => (keyBytes(key)?.length ?? 0) >= 32);
   return areKeys && keys[0] !== bareValue(text) ? { keys, spellings: keys } : undefined;
 }

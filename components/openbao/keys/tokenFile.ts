@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
-import { readTextFile } from "../../local/textFile";
+import { readSmallFile } from "../../local/textFile";
 import { NoKey, tokenInText } from "./keySecret";
+import { MAX_STORED_BYTES } from "./storedKeys";
 import { conceal, type Concealed } from "./concealed";
 
 /** No real token is longer than this. A longer value means that the wrong file was configured. */
@@ -16,12 +17,10 @@ export function readTokenFile(file: string): Concealed {
   const path = resolve(file);
   let text: string;
   try {
-    text = readTextFile(path);
+    text = readSmallFile(path, MAX_STORED_BYTES);
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code;
-    const why = code === "ENOENT" ? "does not exist" : `cannot be read (${code ?? "unknown error"})`;
     throw new NoKey(
-      `the token file "${path}" ${why}. Log in to OpenBao, which writes that file, or correct tokenFile`,
+      `the token file "${path}" ${(error as Error).message}. Log in to OpenBao, which writes that file, or correct tokenFile`,
     );
   }
   const token = tokenInText(text);

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { readKeyFile, readKeyFileToken } from "../../../../components/openbao/keys/keyFile";
 import { NoKey } from "../../../../components/openbao/keys/keySecret";
+import { readTokenFile } from "../../../../components/openbao/keys/tokenFile";
 import { initOutput, keyFileWith } from "../../../support/fixtures/keyFiles";
 import { keyShares } from "../../../support/fixtures/sharedSeal";
 import { STEP_KEY } from "../../../support/fixtures/stepContext";
@@ -25,6 +26,8 @@ describe("the key file", () => {
     ["the encoding UTF-16", Buffer.from(`\ufeff${TEXT}`, "utf16le"), TOKEN],
     ["colour codes", TEXT.replace(/^.+$/gm, "\x1b[0m$&\x1b[0m"), TOKEN],
     ["one share on each line", `${SHARES.join("\r\n")}\r\n`, undefined],
+    ["a comment above the shares", `# prod, Key 1: Alice\r\n${SHARES.join("\r\n")}`, undefined],
+    ["a comment after each share", SHARES.map((share, at) => `${share}  # holder ${at}\n`).join(""), undefined],
   ] as const)
     it(`is read correctly if it has ${form}`, () => {
       const read = readKeyFile(keyFileWith(content));
@@ -39,6 +42,15 @@ describe("the key file", () => {
     const file = keyFileWith(`${STEP_KEY}\n`);
     assert.deepEqual(revealed([readKeyFile(file).unsealKey, readKeyFileToken(file)]), [STEP_KEY, undefined]);
   });
+
+  it("may have a comment above a single key, as the token file may above its token", () => {
+    const { unsealKey } = readKeyFile(keyFileWith(`# prod\n${STEP_KEY}\n`));
+    const token = readTokenFile(keyFileWith(`# prod\n${TOKEN}\n`));
+    assert.deepEqual(revealed([unsealKey, token]), [STEP_KEY, TOKEN]);
+  });
+
+  it("has the same limit of size as the token file", () =>
+    assert.throws(() => readTokenFile(keyFileWith(TOKEN.padEnd(100_001))), /has 100001 bytes/));
 
   const pipe = () => {
     const path = join(tempFolder("key-pipe"), "pipe");

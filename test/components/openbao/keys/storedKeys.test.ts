@@ -84,7 +84,7 @@ describe("the unseal keys and the token in the key Secret (F25)", () => {
       assert.ok(error instanceof NoKey);
       assert.equal(
         error.message,
-        'key "init" of Secret "openbao-unseal" is neither a single key or token, nor the complete output of initialising OpenBao once',
+        'key "init" of Secret "openbao-unseal" is neither a single key or token, nor one key share in each line, nor the complete output of initialising OpenBao once',
       );
     }
   });

@@ -27,7 +27,7 @@ export const keyHazards: readonly PlantedHazard[] = [
     plant: (fixture) =>
       fixture.patch(SECRET, { data: { "init.json": base64(`{\n  "keys": ["${UNSEAL_KEY}`) } }),
     found:
-      /^the unseal key is neither a single key or token, nor the complete output of initialising OpenBao once$/,
+      /^the unseal key is neither a single key or token, nor one key share in each line, nor the complete output of initialising OpenBao once$/,
   },
   {
     check: "unseal-key-shape",
