@@ -289,6 +289,6 @@ describe("running a stage with the real Pulumi (hazard F64):", () => {
     const run = await stacks.stage("prod", "network", "--yes");
     assert.equal(run.code, 0, run.text);
     assert.match(run.text, /act created/);
-    assert.deepEqual(readdirSync(join(stacks.dir, ".pulumi-plans")), [".gitignore"]);
+    assert.deepEqual(readdirSync(join(stacks.dir, ".pulumi-plans")), [".gitignore", "prod.lock"]);
   });
 });

@@ -3,6 +3,7 @@ import { migrationMethod } from "../../config/migrationMethod";
 import type { RollbackMode } from "../../config/rollbackMode";
 import { passphraseFor } from "../passphrase";
 import { stackConfig, stackName } from "../stackFile";
+import { withFolderLock } from "../stage/folderLock";
 import { createStageIo, isVerbose } from "../stage/stageCommand";
 import { previewAndRun, type StageIo } from "../stage/stageRun";
 import { parseArguments, type Command } from "../terminal";
@@ -41,7 +42,8 @@ export const rollbackCommand: Command = {
     const io = createStageIo("rollback", { ...request, json: false });
     const config = stackConfig(io.folder, request.stack);
     refuseUnsupportedMode(request, config);
-    return runRollback(request, io, liveDiscardedWrites(io.folder, request.stack, config));
+    const discarded = liveDiscardedWrites(io.folder, request.stack, config);
+    return withFolderLock(request.stack, io, () => runRollback(request, io, discarded));
   },
 };
 

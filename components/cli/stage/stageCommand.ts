@@ -7,6 +7,7 @@ import { withLiveAccess, located } from "../../gate/read/liveAccess";
 import { deliveryInfo } from "../../release/deliveryInfo";
 import { isRolledBack, withNamedRollbackMode } from "../../run/rollbackState";
 import { readOpenTasks, type OpenTask } from "../../gate/status/openTasks";
+import { withFolderLock } from "./folderLock";
 import { lastScreen } from "./lastScreen";
 import { writeReport } from "../report/reportCommand";
 import { stackConfig, stackValues } from "../stackFile";
@@ -49,7 +50,8 @@ export const stageCommand: Command = {
   run(args) {
     const request = parseStageArguments(args);
     const all = { ...request, verbose: isVerbose(request.verbose) };
-    return runMultiStage(all, createStageIo(all.stage, all));
+    const io = createStageIo(all.stage, all);
+    return withFolderLock(all.stack, io, () => runMultiStage(all, io));
   },
 };
 
