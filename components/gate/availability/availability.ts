@@ -14,6 +14,8 @@ export interface Availability {
   readonly members: number;
   /** The number of servers that answer, are unsealed, are not cut off from the others, and have the leader's store. */
   readonly working: number;
+  /** The servers that have joined, but have no vote yet. Absent if there are none. */
+  readonly nonVoters?: readonly string[];
   /** How many more servers may fail before the quorum is lost. */
   readonly failuresTolerated: number;
   /** Null if the Services could not be read. */
@@ -32,7 +34,7 @@ interface ServiceStatus {
 
 /**
  * Returns undefined until stage replicas has passed, and while OpenBao is not available. The Raft configuration
- * cannot be read without a token, so every server is taken for a voter.
+ * cannot be read without a token, so a server is taken for a voter unless the leader's recent log says otherwise.
  */
 export function availabilityOf(
   facts: StatusFacts,
@@ -40,13 +42,12 @@ export function availabilityOf(
   { served }: Diagnosis,
 ): Availability | undefined {
   if (served !== true || !replicasWereAdded(facts, config.replicas)) return undefined;
-  const answers = Object.entries(facts.servers).flatMap(([pod, one]) =>
-    one.known && !isCutOff(facts.peerLogs, pod) ? one.value : [],
-  );
-  const store = Object.values(facts.servers)
-    .flatMap((one) => (one.known ? one.value : []))
-    .find(({ health }) => health === 200)?.seal.clusterId;
-  const working = answers.filter(({ seal }) => !seal.sealed && seal.clusterId === store).length;
+  const answers = Object.entries(facts.servers).flatMap(([pod, one]) => (one.known ? { pod, ...one.value } : []));
+  const leader = answers.find(({ health }) => health === 200);
+  const working = answers.filter(
+    ({ pod, seal }) => !isCutOff(facts.peerLogs, pod) && !seal.sealed && seal.clusterId === leader?.seal.clusterId,
+  ).length;
+  const nonVoters = leader && valueOr(facts.peerLogs, undefined)?.[leader.pod]?.nonVoters;
   // Raft still counts the servers that a lower replica count has stopped.
   const members = Math.max(config.replicas, valueOr(facts.statefulSet, undefined)?.replicas ?? 0);
   const services = clientServices(facts, config.release)?.map((one) => ({
@@ -56,12 +57,15 @@ export function availabilityOf(
     failingPods: one.failingPods,
   }));
   const quorum = Math.floor(members / 2) + 1;
-  return { members, working, failuresTolerated: Math.max(0, working - quorum), services: services ?? null };
+  // While servers join, the voters may be too few for any failure.
+  const failuresTolerated = nonVoters === undefined ? Math.max(0, working - quorum) : 0;
+  return { members, working, ...(nonVoters && { nonVoters }), failuresTolerated, services: services ?? null };
 }
 
 export function availabilitySentences({
   members,
   working,
+  nonVoters,
   failuresTolerated,
   services,
 }: Availability): string[] {
@@ -71,7 +75,9 @@ export function availabilitySentences({
       ? "NO more server"
       : amount(failuresTolerated, working < members ? "more server" : "server");
   return [
-    `${working} of ${members} servers are working, so ${spare} may fail.`,
+    nonVoters === undefined
+      ? `${working} of ${members} servers are working, so ${spare} may fail.`
+      : `${working} of ${members} servers are working, but Raft has not given a vote to ${nonVoters.join(" and ")} yet. Stop no server until it has.`,
     ...serviceSentences(services),
   ];
 }

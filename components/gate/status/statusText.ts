@@ -55,7 +55,7 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
   const width = Math.max(0, ...status.servers.map(({ pod }) => pod.length));
   return [
     targetLine(status),
-    ...prose(paint(diagnosis.state === "available" ? "good" : "bad", clientsSentence(status))),
+    ...prose(headline(status, paint)),
     ...(run === undefined ? warningLines(diagnosis) : []),
     ...(stages.length === 0 ? [] : prose(stages.join("  "), "  ")),
     ...status.servers.map((server) => `  ${server.pod.padEnd(width)}  ${describeServer(server, paint)}`),
@@ -70,6 +70,17 @@ export function statusLines(status: Status, paint = PLAIN, withNext = true): str
     ...deadRunLines(status, place),
     ...(diagnosis.served === false ? [`Help in an outage: ${docsPath("emergency.md")}`] : []),
   ];
+}
+
+/** The diagnosis leaves a sealed follower to the steps. Once all have joined and no run is active, it is a problem. */
+function headline(status: Status, paint: Paint): string {
+  const { diagnosis, availability, run, servers } = status;
+  if (diagnosis.state !== "available") return paint("bad", clientsSentence(status));
+  const sealed = servers.filter(({ state }) => state === "sealed").map(({ pod }) => pod);
+  if (sealed.length === 0 || availability === undefined || run !== undefined)
+    return paint("good", clientsSentence(status));
+  const verb = sealed.length === 1 ? "is" : "are";
+  return paint("bad", `OpenBao is available, but ${sealed.join(" and ")} ${verb} sealed.`);
 }
 
 /** A run, or anything that is wrong with the servers, is more urgent. */

@@ -20,6 +20,9 @@ const FAILED_ELECTION = /Election timeout reached/;
 /** Only a server without Raft data logs these lines. */
 const LACKS_DATA = /failed to retry join raft cluster|security barrier not initialized/;
 const HAS_DATA = /successfully joined the raft cluster|returning from raft join|vault is unsealed/;
+/** The leader logs all members whenever it changes one. */
+const NEW_MEMBERS = /updating configuration/;
+const NON_VOTER = /Suffrage:Nonvoter ID:(\S+) Address:([\w-]+)/g;
 
 export interface PeerLog {
   /** The newest line about a failed request to each other server, by pod name. Secrets are removed. */
@@ -28,6 +31,8 @@ export interface PeerLog {
   readonly seeksLeader: boolean;
   /** True if the server has no Raft data, and has not joined a leader yet. */
   readonly triesToJoin: boolean;
+  /** The servers that this one, as the leader, has lately added to the cluster without a vote. */
+  readonly nonVoters?: readonly string[];
   /** Present if the server could not open its cluster port, because it was in use. */
   readonly takenPort?: { readonly port: string; readonly line: string };
 }
@@ -84,10 +89,13 @@ function summarise(lines: readonly string[], peers: readonly string[]): PeerLog 
     return line === undefined ? [] : [[peer, redactLine(line, 500)] as const];
   });
   const lastOf = (pattern: RegExp): number => lines.findLastIndex((line) => pattern.test(line));
+  const members = [...(lines[lastOf(NEW_MEMBERS)] ?? "").matchAll(NON_VOTER)];
+  const nonVoters = peers.filter((peer) => members.some(([, id, host]) => id === peer || host === peer));
   return {
     failures: Object.fromEntries(failures),
     seeksLeader: lastOf(FAILED_ELECTION) > lastOf(FOUND_LEADER),
     triesToJoin: lastOf(LACKS_DATA) > lastOf(HAS_DATA),
+    ...(nonVoters.length > 0 && { nonVoters }),
   };
 }
 

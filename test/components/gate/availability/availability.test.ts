@@ -13,6 +13,7 @@ import {
   type GateFixture,
 } from "../../../support/fixtures/gateFixture";
 import { sealed } from "../../../support/fixtures/movedStates";
+import { withLog } from "../diagnosis/realLogs";
 
 const NOT_READY = { status: { conditions: [] } };
 const WEAK_PROBE = { httpGet: { path: "/v1/sys/health?standbyok=true&sealedcode=204" } };
@@ -37,6 +38,22 @@ describe("the status command's report on availability, without a token,", () => 
     );
     assert.deepEqual([availability.failuresTolerated, availability.fix], [1, undefined]);
     assert.ok(!fixture.kube.reads.some((path) => path.includes("/secrets")));
+  });
+
+  it("names a sealed follower in the headline", async () =>
+    assert.match((await statusIn(sealFollower(landed(false)))).text, /OpenBao is available, but openbao-2 is sealed\./));
+
+  it("says that no server may fail until the leader has given the followers their votes", async () => {
+    const members = (...suffrages: string[]) => {
+      const servers = suffrages.map((one, n) => `{Suffrage:${one} ID:id${n} Address:openbao-${n}.openbao-internal:8201}`);
+      return `2027-01-08T22:00:00.000Z [INFO]  storage.raft: updating configuration: command=AddVoter servers="[${servers.join(" ")}]"\n`;
+    };
+    const joined = members("Voter", "Nonvoter", "Nonvoter");
+    const { text, availability } = await statusIn(withLog(landed(false), 0, joined));
+    assert.match(text, /has not given a vote to openbao-1 and openbao-2 yet\. Stop no server/);
+    assert.equal(availability.failuresTolerated, 0);
+    const promoted = withLog(landed(false), 0, joined + members("Voter", "Voter", "Voter"));
+    assert.match((await statusIn(promoted)).text, /so 1 server may fail/);
   });
 
   for (const [what, plant] of Object.entries<(fixture: GateFixture) => unknown>({
