@@ -90,7 +90,8 @@ export const ROLLBACK_AND_CLEANUP_RULES = [
   // storage. The preflight check rollback-file-data finds that out.
   rule(["rollback", "carry"], ({ rollback, carry }) => {
     const { keepsStore, startsEmpty } = MIGRATION_METHODS[carry];
-    if (!(rollback === "discard-writes" && keepsStore) && !(rollback === "keep-writes" && startsEmpty)) return [];
+    if (!(rollback === "discard-writes" && keepsStore) && !(rollback === "keep-writes" && startsEmpty))
+      return [];
     return [
       {
         key: "rollback",

@@ -1,7 +1,8 @@
 import { z } from "zod";
 import { localPath } from "./carryConfig";
 
-const KEY_OR_TOKEN = /^(?:[0-9a-f]{32,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?:hv)?[sbr]\.[-\w.]{20,})$/i;
+const KEY_OR_TOKEN =
+  /^(?:[0-9a-f]{32,}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?:hv)?[sbr]\.[-\w.]{20,})$/i;
 
 /** The name of a key in a Secret or ConfigMap. */
 export const secretKey = z

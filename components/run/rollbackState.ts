@@ -198,7 +198,10 @@ export function withNamedRollbackMode(
   const wasBegunWithTrue =
     currentRollbackMode(own) === "discard-writes" &&
     own.filter(isEntryOf("rollback-begin", "act", "done")).some(({ observed }) => observed.way === undefined);
-  return { ...config, rollback: wasBegunWithTrue ? "discard-writes" : (requestedRollbackMode(config) ?? false) };
+  return {
+    ...config,
+    rollback: wasBegunWithTrue ? "discard-writes" : (requestedRollbackMode(config) ?? false),
+  };
 }
 
 /**

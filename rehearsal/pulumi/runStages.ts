@@ -307,7 +307,8 @@ export function selectRunStage(
     readonly names?: SourceNames;
   },
 ): Promise<void> {
-  if (name === "rollback") return stack.select(rollback ?? "network", { rollback: rollbackMode ?? "discard-writes" });
+  if (name === "rollback")
+    return stack.select(rollback ?? "network", { rollback: rollbackMode ?? "discard-writes" });
   return name === "cleanup" ? stack.select("land", { cleanup: cleanupConfig(names) }) : stack.select(name);
 }
 

@@ -42,10 +42,13 @@ export function availabilityOf(
   { served }: Diagnosis,
 ): Availability | undefined {
   if (served !== true || !replicasWereAdded(facts, config.replicas)) return undefined;
-  const answers = Object.entries(facts.servers).flatMap(([pod, one]) => (one.known ? { pod, ...one.value } : []));
+  const answers = Object.entries(facts.servers).flatMap(([pod, one]) =>
+    one.known ? { pod, ...one.value } : [],
+  );
   const leader = answers.find(({ health }) => health === 200);
   const working = answers.filter(
-    ({ pod, seal }) => !isCutOff(facts.peerLogs, pod) && !seal.sealed && seal.clusterId === leader?.seal.clusterId,
+    ({ pod, seal }) =>
+      !isCutOff(facts.peerLogs, pod) && !seal.sealed && seal.clusterId === leader?.seal.clusterId,
   ).length;
   const nonVoters = leader && valueOr(facts.peerLogs, undefined)?.[leader.pod]?.nonVoters;
   // Raft still counts the servers that a lower replica count has stopped.

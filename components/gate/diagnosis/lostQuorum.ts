@@ -171,7 +171,9 @@ function byNewestData(
 /** No status shows the term of a log's last entry, which alone could decide between these stores. */
 function doubtAbout(newest: Survivor, others: readonly Survivor[]): string[] {
   const applied = ({ status }: Survivor): number => status.raftIndex?.applied ?? 0;
-  const rival = others.toSorted((a, b) => applied(b) - applied(a)).find((one) => applied(one) > applied(newest));
+  const rival = others
+    .toSorted((a, b) => applied(b) - applied(a))
+    .find((one) => applied(one) > applied(newest));
   return rival === undefined
     ? []
     : [

@@ -113,7 +113,9 @@ function parsePrintedOutput(text: string): StoredKeys | undefined {
 
 /** Parses a plain list of key shares: one per line, separated by commas, or as a JSON array. */
 function parseKeyList(text: string): StoredKeys | undefined {
-  const keys = withoutComments(text).split(/[\s,"[\]]+/).filter((one) => one !== "");
+  const keys = withoutComments(text)
+    .split(/[\s,"[\]]+/)
+    .filter((one) => one !== "");
   const areKeys = keys.length > 0 && keys.every((key) => (keyBytes(key)?.length ?? 0) >= 32);
   return areKeys && keys[0] !== bareValue(text) ? { keys, spellings: keys } : undefined;
 }

@@ -128,8 +128,5 @@ function nothingDone(note: string): Observation<"rollback-begin"> {
 async function hasBegun({ journal, input }: StepContext<"rollbackMode">): Promise<boolean> {
   const entries = await journal.entries();
   const done = entries.findLastIndex(isEntryOf("rollback-begin", "done"));
-  return (
-    done > entries.findLastIndex(isForward) &&
-    currentRollbackMode(entries) === modeOf({ input })
-  );
+  return done > entries.findLastIndex(isForward) && currentRollbackMode(entries) === modeOf({ input });
 }

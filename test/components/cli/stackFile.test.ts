@@ -27,19 +27,23 @@ describe("the config keys that a command needs", () => {
 describe("a token that was pasted into the config key tokenFile", () => {
   const folder = tempFolder("stack-file");
 
-  for (const token of ["s.0123456789abcdefghijklmn", "hvs.CAESI0123456789_abcdefghij-klmn", "0a1b2c3d-0000-4000-8000-0123456789ab"])
+  for (const token of [
+    "s.0123456789abcdefghijklmn",
+    "hvs.CAESI0123456789_abcdefghij-klmn",
+    "0a1b2c3d-0000-4000-8000-0123456789ab",
+  ])
     for (const tag of ["", "!secret "])
       it(`is refused without being printed, if it is ${tag}${token}`, async () => {
         writeFileSync(stackFile(folder, "prod"), `config:\n  stage: network\n  tokenFile: ${tag}${token}\n`);
         const warnings: unknown[] = [];
-        const onWarning = (warning) => warnings.push(warning);
+        const onWarning = (warning: Error) => warnings.push(warning);
         process.on("warning", onWarning);
         const result = parseConfig(stackValues(folder, "prod"));
         await setImmediate();
         process.off("warning", onWarning);
         assert.deepEqual(warnings, []);
-        assert.match(JSON.stringify(result.findings), /the path of a file, not its content/);
-        assert.ok(!JSON.stringify(result.findings).includes(token));
+        assert.match(JSON.stringify(result.ok || result.findings), /the path of a file, not its content/);
+        assert.ok(!JSON.stringify(result.ok || result.findings).includes(token));
         assert.equal(stackConfig(folder, "prod").tokenFile, undefined);
       });
 });
@@ -62,7 +66,11 @@ describe("the server's namespace in a stack's file", () => {
   for (const [when, text, message] of [
     ["is empty", "", /names no server/],
     ["is too large", START.padEnd(1_000_001), /Pulumi\.prod\.yaml has 1000001 bytes/],
-    ["has an alias inside its own anchor", `${START}  git: &a { b: *a }\n`, /Pulumi\.prod\.yaml cannot be read/],
+    [
+      "has an alias inside its own anchor",
+      `${START}  git: &a { b: *a }\n`,
+      /Pulumi\.prod\.yaml cannot be read/,
+    ],
     ["has an empty config section", "encryptionsalt: x\nconfig:\n", /names no server/],
     ["has only another project's keys", "config:\n  other-project:namespace: vault\n", /names no server/],
     [

@@ -93,7 +93,10 @@ describe("npm run status", () => {
   });
 
   it("never asks key holders to unseal Raft once the config asks for a rollback that discards the writes", async () => {
-    assert.equal((await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "discard-writes" })).waitsFor, undefined);
+    assert.equal(
+      (await statusIn(sealedInCutover(), { ...PEOPLE, rollback: "discard-writes" })).waitsFor,
+      undefined,
+    );
   });
 
   it("offers the rollback that keeps the writes as soon as key holders may have unsealed Raft", async () => {

@@ -72,7 +72,10 @@ describe("the stages rollback and cleanup", () => {
     ).length;
     for (const movedAt of ["2026-11-24T08:00:00Z", "2026-11-24T09:00:00Z"]) {
       made.length = 0;
-      new RollbackStage("rollback", { config: configOf({ rollback: "discard-writes" }), attemptTime: movedAt });
+      new RollbackStage("rollback", {
+        config: configOf({ rollback: "discard-writes" }),
+        attemptTime: movedAt,
+      });
       await settle(count);
       inputs.push(...commands().map((one) => JSON.stringify(one.inputs["environment"])));
     }
@@ -95,7 +98,9 @@ describe("the stages rollback and cleanup", () => {
   });
 
   it("stop the server in a rollback before any file is moved, and compare the data before they resume what was paused", () => {
-    const plan = stepsForConfig(configOf({ rollback: "discard-writes" })).filter((step) => step.stage === "rollback");
+    const plan = stepsForConfig(configOf({ rollback: "discard-writes" })).filter(
+      (step) => step.stage === "rollback",
+    );
     const ids = plan.map((step) => step.id);
     assert.ok(ids.indexOf("rollback-stop") < ids.indexOf("rollback-swap"));
     assert.ok(ids.indexOf("rollback-swap") < ids.indexOf("rollback-values"));

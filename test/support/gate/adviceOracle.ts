@@ -43,7 +43,9 @@ export function lostWrites(remedy: readonly RemedyPart[], world: World): string[
   const discards = /discard-writes/.test(text);
   const deleted = /delete pvc (.*)/.exec(text)?.[1]?.split(" ") ?? [];
   return [
-    ...(discards && world.canKeepWrites && world.config["rollback"] !== "discard-writes" ? ["discards writes"] : []),
+    ...(discards && world.canKeepWrites && world.config["rollback"] !== "discard-writes"
+      ? ["discards writes"]
+      : []),
     ...deleted.filter((claim) => world.liveClaims.includes(claim)).map((claim) => `deletes ${claim}`),
   ];
 }

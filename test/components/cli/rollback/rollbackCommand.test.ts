@@ -47,7 +47,15 @@ describe("npm run rollback", () => {
   });
 
   it("counts the writes before it asks, and counts them again and saves a snapshot before it discards them", async () => {
-    const calls = ["draft rollback=discard-writes", "preview", "count", "count", "save", "set rollback=discard-writes", "up"];
+    const calls = [
+      "draft rollback=discard-writes",
+      "preview",
+      "count",
+      "count",
+      "save",
+      "set rollback=discard-writes",
+      "up",
+    ];
     assert.deepEqual(await run("yes", "--discard-writes"), [STAGE_EXIT.done, ...calls]);
   });
 

@@ -45,7 +45,10 @@ describe("the steps that end an outage without Pulumi", () => {
       (await stepsAfter(rollingBack("keep-writes"), { rollback: "keep-writes" }))?.at(-1),
       "rollback-unseal",
     );
-    assert.equal((await stepsAfter(rollingBack(), { rollback: "discard-writes" }))?.at(-1), "rollback-unseal");
+    assert.equal(
+      (await stepsAfter(rollingBack(), { rollback: "discard-writes" }))?.at(-1),
+      "rollback-unseal",
+    );
   });
 
   it("start a new rollback only if it keeps every write, and never change a rollback to discarding them", async () => {

@@ -224,7 +224,9 @@ describe("the briefing that the command stage shows before it asks for approval"
   });
 
   it("says that a rollback does not stop the server if it already runs on file storage again", async () => {
-    const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), { rollback: "discard-writes" });
+    const text = await briefed(withJournal(standaloneFixture(), UNTIL_UNSEAL), {
+      rollback: "discard-writes",
+    });
     assert.match(text, /runs on file storage, and is not stopped. Roll back the migration of$/);
   });
 

@@ -41,11 +41,16 @@ describe("the status command's report on availability, without a token,", () => 
   });
 
   it("names a sealed follower in the headline", async () =>
-    assert.match((await statusIn(sealFollower(landed(false)))).text, /OpenBao is available, but openbao-2 is sealed\./));
+    assert.match(
+      (await statusIn(sealFollower(landed(false)))).text,
+      /OpenBao is available, but openbao-2 is sealed\./,
+    ));
 
   it("says that no server may fail until the leader has given the followers their votes", async () => {
     const members = (...suffrages: string[]) => {
-      const servers = suffrages.map((one, n) => `{Suffrage:${one} ID:id${n} Address:openbao-${n}.openbao-internal:8201}`);
+      const servers = suffrages.map(
+        (one, n) => `{Suffrage:${one} ID:id${n} Address:openbao-${n}.openbao-internal:8201}`,
+      );
       return `2027-01-08T22:00:00.000Z [INFO]  storage.raft: updating configuration: command=AddVoter servers="[${servers.join(" ")}]"\n`;
     };
     const joined = members("Voter", "Nonvoter", "Nonvoter");

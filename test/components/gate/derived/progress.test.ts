@@ -178,7 +178,7 @@ describe("the gate of a rollback, if the source was already on Raft (F67),", () 
   });
 
   it("refuses a rollback to file storage because of the migration method, and for no other reason", async () => {
-    const row = await rowsOf(true);
+    const row = await rowsOf("discard-writes");
     assert.match(row("rollback-file-data"), /^FAIL this rollback mode does not fit the migration method/);
     assert.match(row("rollback-not-landed"), /^PASS/);
     assert.match(row("rollback-old-values"), /^NONE/);

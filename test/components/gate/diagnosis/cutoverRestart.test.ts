@@ -48,7 +48,11 @@ describe("a cutover whose run died during the server's restart", () => {
     });
 
     it(`can be continued or rolled back without the gate blocking if ${LABELS[state]}`, async () => {
-      for (const values of [{ stage: "cutover" }, { rollback: "keep-writes" }, { rollback: "discard-writes" }]) {
+      for (const values of [
+        { stage: "cutover" },
+        { rollback: "keep-writes" },
+        { rollback: "discard-writes" },
+      ]) {
         const { report } = await unwatchedCutover(state).gate(configOf(values));
         assert.equal(blocks(report), false, formatReport(report));
       }

@@ -27,7 +27,11 @@ describe("the key file", () => {
     ["colour codes", TEXT.replace(/^.+$/gm, "\x1b[0m$&\x1b[0m"), TOKEN],
     ["one share on each line", `${SHARES.join("\r\n")}\r\n`, undefined],
     ["a comment above the shares", `# prod, Key 1: Alice\r\n${SHARES.join("\r\n")}`, undefined],
-    ["a comment after each share", SHARES.map((share, at) => `${share}  # holder ${at}\n`).join(""), undefined],
+    [
+      "a comment after each share",
+      SHARES.map((share, at) => `${share}  # holder ${at}\n`).join(""),
+      undefined,
+    ],
   ] as const)
     it(`is read correctly if it has ${form}`, () => {
       const read = readKeyFile(keyFileWith(content));
