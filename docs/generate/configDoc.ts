@@ -24,7 +24,7 @@ export const CONFIG_PAGE: Page = {
     return [
       ...pageHeader("Config", "the schema in components/config"),
       "The config is in `Pulumi.STACK.yaml`, where each key is written as `openbao-migration:KEY`. The `init` command writes the keys that your server needs.",
-      "An unknown key is an error. Put quotes around text such as `2.10` or `0123`, because YAML would read it as a number.",
+      "The file may have at most 1 MB, and an unknown key is an error. Put quotes around text such as `2.10` or `0123`, because YAML would read it as a number.",
       "A relative path on this machine is relative to the project's folder.",
       "",
       "```sh",
