@@ -55,7 +55,7 @@ config:
     description: "boolean: true leaves disable_standby_reads out of the server config. From OpenBao 2.5 on, standbys then answer reads themselves, and a client can miss its own latest writes"
     default: false
   keepCache:
-    description: "boolean: true leaves disable_cache out of the server config of a store with a transit mount. Requests then take less CPU, but one failed request can lose a transit key"
+    description: "boolean: true leaves disable_cache out of the server config. Requests then take less CPU, but one failed request can lose a transit key"
     default: false
   performanceMultiplier:
     description: "integer: performance_multiplier in the server config, which scales Raft's timeouts, from 1 (fastest) to 10"

@@ -72,6 +72,37 @@ path "+/+/+/identity/oidc/config" {
   allowed_parameters = { issuer = [], version = [] }
 }
 
+# On Raft, a KV v2 mount loses its secrets if its very first write fails. So the cutover writes this one secret to each unused
+# mount, and deletes it again. These rules cover a mount whose path, with its namespace, has up to four segments.
+path "+/data/openbao-raft-migration-first-write" {
+  capabilities = ["create", "read"]
+  allowed_parameters = { data = [], options = [], version = [] }
+}
+path "+/metadata/openbao-raft-migration-first-write" {
+  capabilities = ["read", "delete"]
+}
+path "+/+/data/openbao-raft-migration-first-write" {
+  capabilities = ["create", "read"]
+  allowed_parameters = { data = [], options = [], version = [] }
+}
+path "+/+/metadata/openbao-raft-migration-first-write" {
+  capabilities = ["read", "delete"]
+}
+path "+/+/+/data/openbao-raft-migration-first-write" {
+  capabilities = ["create", "read"]
+  allowed_parameters = { data = [], options = [], version = [] }
+}
+path "+/+/+/metadata/openbao-raft-migration-first-write" {
+  capabilities = ["read", "delete"]
+}
+path "+/+/+/+/data/openbao-raft-migration-first-write" {
+  capabilities = ["create", "read"]
+  allowed_parameters = { data = [], options = [], version = [] }
+}
+path "+/+/+/+/metadata/openbao-raft-migration-first-write" {
+  capabilities = ["read", "delete"]
+}
+
 # The rules for sys/seal and sys/raw are used on test servers, never on the real server.
 path "sys/seal" {
   capabilities = ["update", "sudo"]

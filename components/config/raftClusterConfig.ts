@@ -40,7 +40,7 @@ export const raftClusterKeys = {
     .boolean()
     .default(false)
     .describe(
-      "true leaves disable_cache out of the server config of a store with a transit mount. Requests then take less CPU, but one failed request can lose a transit key",
+      "true leaves disable_cache out of the server config. Requests then take less CPU, but one failed request can lose a transit key",
     ),
   performanceMultiplier: z
     .number()

@@ -41,6 +41,12 @@ export const WAY_BACK_CHECK = "rollback-version";
 /** The id of the gate's check for a token_reviewer_jwt that ends with the server's pod, which step inventory-cutover repeats. */
 export const REVIEWER_TOKEN_CHECK = "reviewer-token";
 
+/** The id of the gate's check for transit keys in the leader's memory, which is repeated before each change of leader. */
+export const TRANSIT_CACHE_CHECK = "transit-cache";
+
+/** The id of the gate's check that the steps may make the first write to each unused KV v2 mount. */
+export const UNUSED_KV_CHECK = "unused-kv";
+
 interface Field<Schema extends z.ZodType = z.ZodType> {
   readonly schema: Schema;
   /** Takes the field's value from the config. A field without this function gets its value from the gate or the plan. */
@@ -117,6 +123,9 @@ const COMMON = {
     ({ unseal, backup }) => (unseal === "people" && backup?.snapshotFile !== undefined) || undefined,
   ),
 
+  // Every function that stops a server or changes the leader reads this.
+  transitCacheWaived: waived(TRANSIT_CACHE_CHECK),
+
   // The time limits, and the settings of the Jobs.
   unsealTimeoutSeconds: field(
     z.number().default(DEFAULT_UNSEAL_TIMEOUT_SECONDS),
@@ -159,6 +168,7 @@ const DECLARABLE = {
   ownFilesWaived: waived(OWN_FILES_CHECK),
   reviewerTokenWaived: waived(REVIEWER_TOKEN_CHECK),
   wayBackWaived: waived(WAY_BACK_CHECK),
+  unusedKvWaived: waived(UNUSED_KV_CHECK),
   discardEdits: field(texts, (config) => config.discardEdits),
   git: field(gitSchema.optional(), (config) => config.git),
   valuesFile: field(text, (config) => config.valuesFile),

@@ -1,11 +1,14 @@
 // Deletes the servers' pods and scales their StatefulSet. SECURITY.md lists the files that may import this one.
-// A working server is stopped only after its next pod has been proven. Each function without that proof says why.
+// A working server is stopped only after its next pod has been proven, and its memory has been protected.
+// Each function without that proof says why.
 import { KubeError, type KubeClient } from "../cluster/kubeClient";
 import { podsPath, statefulSetsPath } from "../cluster/paths";
 import { serverContainer } from "../cluster/serverContainer";
 import type { StepContext } from "../run/step";
 import { endHangingHooks } from "./hangingHook";
-import { findPod, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
+import { protectLeaderMemory } from "./leaderMemory";
+import { findPod, readStatefulSet, serverPods, waitUntilGone, type ServerPod } from "./serverPods";
+import { podNames } from "./serverState";
 import { holdVolumes } from "./volumeHolder";
 import { proveSoleSuccessor, proveSuccessors } from "./successor/prove";
 import type { NextPodFields } from "../run/stepInput";
@@ -26,14 +29,17 @@ export async function scale(
 /**
  * Begins an outage by scaling the StatefulSet to 0. It also deletes the pods, because an ordered StatefulSet would wait
  * for one whose node is lost (F41).
- * @throws Refused if OpenBao is available, and the first server could not start again
+ * @param discardsData true if the user has chosen to discard the store that the servers are running on
+ * @throws Refused if OpenBao is available, and the first server could not start again or the leader would lose data
  */
 export async function stopAllServers(
   ctx: StepContext<NextPodFields>,
   purpose: "cutover" | "rollback",
   beforeStop: BeforeStop,
+  discardsData = false,
 ): Promise<void> {
   await proveSoleSuccessor(ctx, purpose);
+  if (!discardsData) await protectLeaderMemory(ctx, podNames(await readStatefulSet(ctx)));
   await holdVolumes(ctx, "run");
   await beforeStop();
   await scale(ctx.kube, ctx.input.namespace, ctx.input.release, 0);
@@ -53,7 +59,7 @@ export async function stopServer(ctx: StepContext): Promise<void> {
 /**
  * Deletes the pod with this uid, and waits until it is gone. The uid ensures that a repeated call does not
  * delete the replacement that the StatefulSet creates.
- * @throws Refused if the pod's server works, and its next pod could not start
+ * @throws Refused if the pod's server works, and its next pod could not start or it would lose data
  */
 export async function replacePod(
   ctx: StepContext<NextPodFields>,
@@ -62,6 +68,7 @@ export async function replacePod(
   beforeStop?: BeforeStop,
 ): Promise<void> {
   await proveSuccessors(ctx, [pod]);
+  await protectLeaderMemory(ctx, [pod]);
   await beforeStop?.();
   await replaceIdlePod(ctx, pod, uid);
 }

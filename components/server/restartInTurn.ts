@@ -9,6 +9,7 @@ import { untilCaughtUp } from "./catchUp";
 import { stepDown } from "./stepDown";
 import { joinPod } from "./joining";
 import { routesToReadyStandbys, untilReady, waitForServices } from "./endpoints";
+import { protectLeaderMemory } from "./leaderMemory";
 import { withLeaderOnly } from "./leaderOnly";
 import { serverPods, podUids } from "./serverPods";
 import { leaderPod, requireLeader } from "./leader";
@@ -75,7 +76,10 @@ async function restartAll(
     const again = waiting.find((pod) => restarted.has(pod));
     if (again !== undefined) throw unchangedPodRefusal(again);
     // A restart that cannot be finished is not begun, because it would leave the servers with different settings.
-    if (restarted.size + stepDowns === 0) await proveSuccessors(ctx, waiting);
+    if (restarted.size + stepDowns === 0) {
+      await proveSuccessors(ctx, waiting);
+      if (waiting.length > 1) await protectLeaderMemory(ctx, waiting);
+    }
     await untilSettled(ctx, [...now.keys()]);
     const leader = await requireLeader(ctx);
     const next = waiting.find((pod) => pod !== leader) ?? leader;

@@ -18,6 +18,7 @@ import { isUnconfirmed, routesToReadyStandbys, untilReady } from "./endpoints";
 import { untilLeaderOnly, withLeaderOnly } from "./leaderOnly";
 import { joinPod } from "./joining";
 import { leaderPod } from "./leader";
+import { protectLeaderMemory } from "./leaderMemory";
 import { replacePod } from "./podControl";
 import { findPod } from "./serverPods";
 import { waitForRunning } from "./serverWaits";
@@ -36,11 +37,13 @@ export interface Election {
 /**
  * Asks the leader to step down.
  * @returns the new leader, and how long the election took. Raft may elect the same node again
+ * @throws Refused if the leader would lose data that it has only in memory
  * @throws KubeError with reason Timeout if no leader is elected
  */
 export async function stepDown(ctx: StepContext, pods: readonly string[], leader: string): Promise<Election> {
   const rootToken = await ctx.token();
   await untilSuccessorsAreReady(ctx, pods);
+  await protectLeaderMemory(ctx, [leader]);
   return withLeaderOnly(ctx, async () => {
     await untilLeaderOnly(ctx);
     const started = Date.now();

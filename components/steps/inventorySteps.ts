@@ -16,6 +16,7 @@ import {
 } from "../openbao/inventory/inventoryStore";
 import type { Pacing } from "../openbao/inventory/pacedTasks";
 import { judgeLiveServer, mountsNotCompared, toleratesClients } from "./comparisonVerdict";
+import { makeFirstWrites } from "./firstWrites";
 import { askMounts, mountsNotWorking, requireWorkingLeader } from "./mountVerdict";
 import { explainingOutOfMemory } from "../server/outOfMemory";
 import {
@@ -50,10 +51,10 @@ export function inventoryStep(
   id: InventoryStep,
   label: string,
   of: "source" | "moved" = "source",
-): Step<InventoryStep, ["strict"]> {
+): Step<InventoryStep, ["strict", "unusedKvWaived"]> {
   return {
     id,
-    reads: ["strict"],
+    reads: ["strict", "unusedKvWaived"],
 
     async observe(ctx): Promise<Observation<InventoryStep>> {
       const done = await ctx.journal.done(id);
@@ -79,15 +80,17 @@ export function inventoryStep(
       return { state: "todo", observed: { clusterId: status0.clusterId, version: status0.version } };
     },
 
-    async act(ctx) {
+    async act(ctx): Promise<void> {
       // In a migration from file storage, only names are listed here. The trial migration reads the secrets
       // from a copy of the store.
       const { method, release } = ctx.input;
       const namesOnly = method.fromFileStorage && of === "source";
       const earlier =
         method.fromFileStorage && label === "cutover" ? await loadInventory(ctx, "backup") : undefined;
-      const take = () =>
-        takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
+      const take = async (): Promise<Inventory> => {
+        if (label === method.comparedWith) await makeFirstWrites(ctx, `${release}-0`);
+        return takeInventoryFromPod(ctx, `${release}-0`, { namesOnly, readsValuesLater: namesOnly });
+      };
       const inventory = await (of === "moved" ? readAfterOutage(ctx, take) : take());
       const unread = notComparedSentence(mountsNotCompared(inventory.notCompared));
       if (unread !== undefined) ctx.log(unread);

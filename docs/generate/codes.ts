@@ -428,8 +428,8 @@ export const CODES: Readonly<Record<string, readonly [cause: string, remedy: str
     "Do not restart the server. Restore what the message names: docs/next-pod.md.",
   ],
   F118: [
-    "On Raft, a transit mount with a cache can keep a key only in the leader's memory. After the next change of leader, its ciphertexts cannot be decrypted.",
-    "Before the cutover, run the stage again, which adds `disable_cache = true`. After the cutover, store the keys before you restart anything: docs/raft-differences.md.",
+    "On Raft, a failed request can leave a transit key, or the salt of a KV v2 mount, only in the leader's memory. After the next change of leader, the ciphertexts or secrets are lost.",
+    "Do not restart the leader. Follow the message, which names the mounts: docs/raft-differences.md.",
   ],
   F119: [
     "A storage entry would not open on Raft. It is damaged, or its name has an extra slash, which file storage ignores and the copy to Raft drops.",

@@ -9,7 +9,7 @@ import { createPgpHolders, type PgpHolders } from "../keyHolders/pgpHolders";
 import { PulumiStack } from "../pulumi/pulumiStack";
 import { runFacts, type RunFacts } from "../report/failedReport";
 import { runnerKubeconfig } from "./runnerKubeconfig";
-import { stackConfig } from "./stackConfig";
+import { stackConfig, waiveTransitCache } from "./stackConfig";
 import type { FluxInstall } from "../flux/fluxInstall";
 import { ArgoCdReview } from "../claims/argoCdReview";
 import { FluxReview } from "../claims/fluxReview";
@@ -118,6 +118,7 @@ export async function setUp(prepared: Prepared, source: Source): Promise<Rehears
     config: {
       ...(await stackConfig(options, runDir, checkout, externalSecrets, log)),
       ...like?.derived.config,
+      ...waiveTransitCache(options, like?.derived.config.waivers),
       ...(keyHolders !== undefined && { tokenFile: keyHolders.tokenFile }),
       ...(seal.kind === "file" && { keyFile: writeKeyFile(outside) }),
     },

@@ -1,5 +1,7 @@
 import { join } from "node:path";
 import { deliveryInfo } from "../../components/release/deliveryInfo";
+import type { MigrationConfig } from "../../components/config/configSchema";
+import { TRANSIT_CACHE_CHECK } from "../../components/run/stepInput";
 import type { RehearsalOptions } from "../options/options";
 import { HELM_RELEASE_FILE, OVERLAY_FILES, VALUES_FILE, VARIABLES_FILE } from "../source/platformFiles";
 import { type SourceContent, namespaceNames } from "../source/content";
@@ -74,6 +76,21 @@ export async function stackConfig(
     ...(options.tls && { tls: TLS_CONFIG }),
     ...sealConfig(options.seal),
     ...methodConfig(options, runDir),
+  };
+}
+
+/**
+ * Adds the waiver with which the user of a source on Raft confirms that its transit keys are stored. That is true here,
+ * because the rehearsal's clients provoke no loss on such a source.
+ */
+export function waiveTransitCache(
+  { storage }: Pick<RehearsalOptions, "storage">,
+  waivers: MigrationConfig["waivers"] = [],
+): Partial<Pick<MigrationConfig, "waivers">> {
+  if (storage !== "raft" || waivers.some(({ check }) => check === TRANSIT_CACHE_CHECK)) return {};
+  const expires = new Date(Date.now() + 7 * 86_400_000).toISOString().slice(0, 10);
+  return {
+    waivers: [...waivers, { check: TRANSIT_CACHE_CHECK, reason: "The transit keys are stored", expires }],
   };
 }
 

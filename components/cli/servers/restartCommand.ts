@@ -2,13 +2,17 @@ import { LeaseHeld } from "../../cluster/lease";
 import { ignoreOutput } from "../../local/gitIgnore";
 import { amount, clean } from "../../text/text";
 import { docsPath } from "../../config/commands";
-import { askToSet, remedyOf, remedyText, withRemedy } from "../../config/remedy";
+import { askToSet, remedyOf, withRemedy } from "../../config/remedy";
+import type { MigrationConfig } from "../../config/configSchema";
+import { storeKeysAndWaive } from "../../gate/checks/shared/remedyParts";
+import { waiverOf } from "../../gate/waivers";
+import { TRANSIT_CACHE_CHECK } from "../../run/stepInput";
 import { staleReadsAfterRestart } from "../../gate/availability/staleReads";
 import type { StatusFacts } from "../../gate/read/readStatusFacts";
 import { unsealMethodIn } from "../../gate/derived/seal";
 import { staleReadsLines } from "../../gate/status/statusText";
-import { describeMounts } from "../../openbao/differences/differences";
-import { findCachingMounts, STORE_KEYS_FIRST } from "../../openbao/differences/unstoredKeys";
+import { describeMounts, sampleOf } from "../../openbao/differences/differences";
+import { describeCachedKeys, findCachingMounts } from "../../openbao/differences/unstoredKeys";
 import { hasPermission } from "../../openbao/hardenNeeds";
 import { NoKey } from "../../openbao/keys/keySecret";
 import { keyPlace } from "../../openbao/keys/keySource";
@@ -154,9 +158,9 @@ async function prepare(
   await requireToken(ctx, plan);
   const warning = staleReadsLines(staleReadsAfterRestart(facts, config, plan.image), ctx.place);
   const unproven = await examineNextPods(ctx, plan, pendingServers(facts, config).length > 0);
-  const keys = await transitWarning(ctx, plan, config.readTimeoutSeconds);
+  await refuseLosingKeys(ctx, plan, config);
   const tokens = await tokenWarning(ctx, plan, sealStatusIn(facts, plan.leader)?.version ?? "");
-  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ...tokens, ...keys, ""].join("\n"));
+  ctx.log([...describePlan(ctx, plan, method), ...unproven, ...warning, ...tokens, ""].join("\n"));
   return plan;
 }
 
@@ -177,20 +181,25 @@ async function examineNextPods(
   return findings.unproven.map((clause) => `It is not proven ${clause}.`);
 }
 
-/** Warns if the restart replaces a leader that may have the only copy of a transit key. */
-async function transitWarning(
+/**
+ * Refuses before the question, and with the command for the waiver. The restart itself would refuse, too.
+ * @throws Refused if the restart replaces a leader that may have the only copy of a transit key (F118)
+ */
+async function refuseLosingKeys(
   ctx: StepContext,
   { pods, leader }: RestartPlan,
-  seconds: number,
-): Promise<string[]> {
-  if (!pods.some(({ name }) => name === leader)) return [];
-  const which = await findCachingMounts(ctx.bao(leader), await ctx.token(), seconds).then(
-    (found) => found && `A transit key of ${describeMounts(found)}`,
-    () => "The mounts could not be read. If you use the transit engine, a key",
+  config: MigrationConfig,
+): Promise<void> {
+  const now = new Date().toISOString();
+  const isWaived = waiverOf({ id: TRANSIT_CACHE_CHECK, waivable: true }, config.waivers, now) !== undefined;
+  if (isWaived || !pods.some(({ name }) => name === leader)) return;
+  const why = await findCachingMounts(ctx.bao(leader), await ctx.token(), ctx.input.podTimeoutSeconds).then(
+    (mounts) => (mounts.length === 0 ? undefined : describeCachedKeys(sampleOf(mounts))),
+    (error: unknown) =>
+      `the leader may have the only copy of a transit key, and did not list its mounts (${(error as Error).message})`,
   );
-  if (which === undefined) return [];
-  const risk = `WARNING: ${which} may exist only in the memory of ${leader}, which runs with the cache. This restart would destroy such a key, and its ciphertexts could never be decrypted.`;
-  return ["", remedyText([risk, ...STORE_KEYS_FIRST], ctx.place)];
+  if (why !== undefined)
+    throw new Refused(`${why}. A restart would destroy such a key`, "F118", storeKeysAndWaive(config, now));
 }
 
 /** Warns if the new image cannot renew the tokens that Kubernetes auth has issued. */

@@ -32,6 +32,7 @@ const INITIALIZE_REMOVED = [
 ];
 const NODE_ID_REASON = "    A config that all servers share cannot name one. The node keeps its id.";
 const CACHE_REASON = "    disable_cache keeps transit from losing keys, at several times the CPU.";
+const BOTH_REASONS = "    The disable_ lines prevent old reads and lost transit keys, but cost CPU.";
 
 /**
  * Returns the lines that show how the remaining stages of this run will change the Helm values and the server
@@ -79,7 +80,10 @@ export async function readChanges(
   ]);
   if (isDeepStrictEqual(before, after) && !replaces) return lines;
   const initializes = configBlocks(before, "initialize").length > 0;
-  const disablesStandbyReads = standbyReadsSetting(before) !== standbyReadsSetting(after);
+  const reasons = [
+    ...(standbyReadsSetting(before) === standbyReadsSetting(after) ? [] : [STANDBY_READS_REASON]),
+    ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
+  ];
   // An initialize block can have any secret, under any name.
   const diff = configDiff(initializes ? withoutInitialize(before) : before, after);
   return [
@@ -90,8 +94,7 @@ export async function readChanges(
     ...diff,
     ...(initializes ? INITIALIZE_REMOVED : []),
     ...(diff.some((line) => /^ {2}- +"?node_id\b/.test(line)) ? [NODE_ID_REASON] : []),
-    ...(disablesStandbyReads ? [STANDBY_READS_REASON] : []),
-    ...(cacheSetting(before) === cacheSetting(after) ? [] : [CACHE_REASON]),
+    ...(reasons.length > 1 ? [BOTH_REASONS] : reasons),
   ];
 }
 

@@ -9,14 +9,16 @@ import {
   type Difference,
 } from "../../openbao/differences/differences";
 import { recordedMounts, storeFacts, type StoreFacts } from "../../run/storeFacts";
-import { hasLeftOldStore } from "../derived/progress";
+import { hasLeftOldStore, server0 } from "../derived/progress";
 import type { ClusterState } from "../read/clusterState";
 import { known, valueOr, type Observed } from "../read/observed";
 import { COLUMNS, prose } from "../../text/prose";
 
 /** Returns the facts with which the preview builds the Raft config. */
-export function storeFactsIn({ journal, affectedMounts, method }: ClusterState): StoreFacts {
-  const facts = storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined));
+export function storeFactsIn(state: ClusterState): StoreFacts {
+  const { journal, affectedMounts, method } = state;
+  const version = server0(state)?.seal.version;
+  const facts = storeFacts(valueOr(journal, []), valueOr(affectedMounts, undefined), version);
   return { ...facts, keepsStore: method.keepsStore };
 }
 

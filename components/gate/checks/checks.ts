@@ -10,6 +10,7 @@ import type { Check } from "./check";
 import { clientChecks } from "./raft/clientChecks";
 import { configChecks } from "./server/configChecks";
 import { deliveryChecks } from "./deliveryChecks";
+import { memoryChecks } from "./raft/memoryChecks";
 import { evictionChecks } from "./raft/evictionChecks";
 import { fieldChecks } from "../deliveries/flux/fieldChecks";
 import { fluxChecks } from "../deliveries/flux/fluxChecks";
@@ -74,6 +75,7 @@ export const checks: readonly Check[] = [
   ...policyChecks,
   ...raftStartChecks,
   ...clientChecks,
+  ...memoryChecks,
   ...followerChecks,
   ...unsealerChecks,
   ...workloadChecks,

@@ -156,6 +156,8 @@ export interface ClusterState extends FluxState {
   readonly affectedMounts: Observed<AffectedMounts>;
   /** The mounts of Kubernetes auth whose token_reviewer_jwt may be the token of the server's pod. */
   readonly podTokenMounts: Observed<readonly string[]>;
+  /** The transit mounts whose keys the running Raft leader caches, if there are any. */
+  readonly cachingMounts: Observed<AffectedMounts["transit-cache"]>;
   readonly services: Observed<readonly ServiceView[]>;
   readonly activeEndpoints: Observed<EndpointsView>;
   readonly budgets: Observed<readonly BudgetView[]>;

@@ -5,6 +5,7 @@ import { PacedTasks } from "../inventory/pacedTasks";
 import type { Credential } from "../keys/concealed";
 import type { OpenBao } from "../openBaoClient";
 import { sampleOf, type AffectedMounts, type DifferenceId } from "./differences";
+import { FIRST_SECRET, hasVersion } from "./kvSalt";
 
 /** A mount with more AppRole roles counts as affected without a look at each role, so that a preview stays quick. */
 const MAX_ROLES = 100;
@@ -14,8 +15,8 @@ interface Mount {
   readonly entry: unknown;
   read(path: string): Promise<JsonObject>;
   list(path: string, query?: string): Promise<readonly string[]>;
-  /** Returns true if the program's token may write to this path. */
-  mayUpdate(path: string): Promise<boolean>;
+  /** Returns true if the program's token has this capability on the path. */
+  may(capability: string, path: string): Promise<boolean>;
 }
 
 type Rule = readonly [DifferenceId, types: readonly string[], (mount: Mount) => boolean | Promise<boolean>];
@@ -25,7 +26,8 @@ const IDENTITY = ["identity", "ns_identity"];
 const RULES: readonly Rule[] = [
   ["transit-cache", ["transit"], ({ entry }) => booleanAt(entry, "config", "force_no_cache") !== true],
   ["reviewer-token", ["auth/kubernetes"], hasReviewerToken],
-  ["empty-kv", ["kv"], async (mount) => isKv2(mount) && !(await hasAny(mount, "metadata/"))],
+  ["empty-kv", ["kv"], isUnusedKv2],
+  ["forbidden-kv", ["kv"], async (mount) => (await isUnusedKv2(mount)) && !(await mayWriteFirst(mount))],
   ["static-roles", ["database"], (mount) => hasAny(mount, "static-roles")],
   ["rotate-root", ["database"], (mount) => hasAny(mount, "config")],
   ["counted-uses", ["auth/approle"], hasCountedUses],
@@ -35,7 +37,7 @@ const RULES: readonly Rule[] = [
   [
     "forbidden-issuer",
     IDENTITY,
-    async (mount) => (await hasIssuer(mount)) && !(await mount.mayUpdate("oidc/config")),
+    async (mount) => (await hasIssuer(mount)) && !(await mount.may("update", "oidc/config")),
   ],
   ["deadlock", ["kv"], isKv2],
   ["deadlock", ["database"], (mount) => hasAny(mount, "roles")],
@@ -48,15 +50,27 @@ interface Options {
   readonly seconds?: number;
 }
 
+/** Like `listAffectedMounts`, but names only the first few mounts of each difference. */
+export async function findAffectedMounts(
+  bao: OpenBao,
+  token: Credential,
+  options: Options = {},
+): Promise<AffectedMounts> {
+  const found = [...(await listAffectedMounts(bao, token, options))];
+  return Object.fromEntries(
+    found.filter(([, paths]) => paths.length > 0).map(([id, paths]) => [id, sampleOf(paths)]),
+  );
+}
+
 /**
  * Examines the mounts of all namespaces, at a pace that keeps to the server's rate limit quotas.
  * @throws Error if the server is not active, the token lacks a permission, or the time limit is reached
  */
-export async function findAffectedMounts(
+export async function listAffectedMounts(
   bao: OpenBao,
   token: Credential,
-  { only, seconds = Infinity }: Options = {},
-): Promise<AffectedMounts> {
+  { only, seconds = Infinity }: Options,
+): Promise<ReadonlyMap<DifferenceId, readonly string[]>> {
   const reader = new InventoryReader(bao, token, seconds);
   const tasks = new PacedTasks(reader, { seconds });
   const rules = RULES.filter(([id]) => only === undefined || only.includes(id));
@@ -77,13 +91,13 @@ export async function findAffectedMounts(
           return reading;
         },
         list: async (path, query) => (await reader.list(namespace, prefix + name + path, query)).keys,
-        async mayUpdate(path) {
+        async may(capability, path) {
           const paths = [namespace + prefix + name + path];
           const granted = textsAt(
             (await reader.compute("", "sys/capabilities-self", { paths })).data,
             "capabilities",
           );
-          return granted.includes("root") || granted.includes("update");
+          return granted.includes("root") || granted.includes(capability);
         },
       };
       for (const [id, types, applies] of rules)
@@ -105,13 +119,21 @@ export async function findAffectedMounts(
 
   tasks.push(() => readNamespace(""));
   await tasks.drain(reader.window);
-  return Object.fromEntries(
-    [...found].filter(([, paths]) => paths.length > 0).map(([id, paths]) => [id, sampleOf(paths)]),
-  );
+  return found;
 }
 
 function isKv2({ entry }: Mount): boolean {
   return textAt(entry, "options", "version") === "2";
+}
+
+async function isUnusedKv2(mount: Mount): Promise<boolean> {
+  return isKv2(mount) && !(await hasVersion(mount));
+}
+
+async function mayWriteFirst(mount: Mount): Promise<boolean> {
+  return (
+    (await mount.may("create", `data/${FIRST_SECRET}`)) && mount.may("delete", `metadata/${FIRST_SECRET}`)
+  );
 }
 
 async function hasAny(mount: Mount, path: string): Promise<boolean> {

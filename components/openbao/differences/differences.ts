@@ -16,7 +16,7 @@ const TEXTS = {
   "stored-issuer":
     "The copy to Raft cannot keep the issuer of identity tokens, so the cutover writes it again directly after the unseal. Until then, normally for less than a second, identity tokens have the default issuer.",
   "empty-kv":
-    "If the very first write fails, later secrets are lost. Write one secret before the cutover; you may delete it again.",
+    "The cutover writes one secret and deletes it again, because on Raft a mount loses its secrets if its very first write fails.",
   "static-roles":
     "Two rotations of a static role at once leave a wrong password. If that happens, rotate it once more.",
   "rotate-root":
@@ -34,8 +34,8 @@ const CURED_TRANSIT = {
   disabled: `Keep ${DISABLE_CACHE_LINE} in the server config, because with the cache one failed request can lose a key.`,
 } as const;
 
-/** A stored token of Kubernetes auth has no text here, because a check of the gate reports it. */
-export type DifferenceId = keyof typeof TEXTS | "reviewer-token";
+/** The last two have no text here, because a check of the gate reports each. */
+export type DifferenceId = keyof typeof TEXTS | "reviewer-token" | "forbidden-kv";
 
 /** The mounts that each difference concerns. A difference that concerns none is absent. */
 export type AffectedMounts = Readonly<Partial<Record<DifferenceId, MountSample>>>;

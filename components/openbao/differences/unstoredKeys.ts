@@ -1,30 +1,64 @@
-// A Raft leader that runs with the cache may have the only copy of a transit key in its memory.
+// A Raft leader that runs with the cache may have the only copy of a transit key in its memory. No request lists such a
+// key, so only the user can tell that all keys are stored.
 import type { MountSample } from "../../cluster/stepFacts";
 import { booleanAt } from "../../cluster/fields";
 import { bao as baoCommand, docsPath } from "../../config/commands";
 import type { RemedyPart } from "../../config/remedy";
 import { DISABLE_CACHE } from "../config/cacheSetting";
+import { InventoryReader } from "../inventory/inventoryReader";
 import type { Credential } from "../keys/concealed";
-import type { OpenBao } from "../openBaoClient";
-import { findAffectedMounts } from "./affectedMounts";
-import { DIFFERENCES_PAGE } from "./differences";
+import { encodePath, type OpenBao } from "../openBaoClient";
+import { unexpected } from "../openBaoStatus";
+import { listAffectedMounts } from "./affectedMounts";
+import { describeMounts, DIFFERENCES_PAGE } from "./differences";
+
+/** Stores a key as the server has it in memory. For a key that is not soft-deleted, it changes nothing else. */
+const STORE_KEY = "soft-delete-restore";
 
 export const STORE_KEYS_FIRST: readonly RemedyPart[] = [
-  "Store the transit keys first, and restart afterwards. Unless you have just done so, rotate each key that your applications use, one at a time, even if the mount does not list it:",
-  baoCommand("write", "-f", "MOUNT/keys/NAME/rotate"),
+  "Store the transit keys first. Run this for each key that your applications use, even if the mount does not list it. It stores such a key unchanged:",
+  baoCommand("write", "-f", `MOUNT/keys/NAME/${STORE_KEY}`),
   `The whole procedure is "Rescue transit keys" in ${docsPath(DIFFERENCES_PAGE)}.`,
 ];
 
-/**
- * Returns the transit mounts whose keys the running server caches. The server itself is asked, because its ConfigMap
- * may already have the config for its next start.
- */
+export function describeCachedKeys(caching: MountSample): string {
+  return `the leader caches the transit keys of ${describeMounts(caching)}, and may have the only copy of one in its memory`;
+}
+
+/** The server itself is asked, because its ConfigMap may already have the config for its next start. */
+export async function runsWithCache(bao: OpenBao, token: Credential): Promise<boolean> {
+  const { body } = await bao.request("GET", "/v1/sys/config/state/sanitized", { token });
+  return booleanAt(body, "data", DISABLE_CACHE) !== true;
+}
+
+/** Returns the transit mounts whose keys the running server caches. */
 export async function findCachingMounts(
   bao: OpenBao,
   token: Credential,
   seconds: number,
-): Promise<MountSample | undefined> {
-  const { body } = await bao.request("GET", "/v1/sys/config/state/sanitized", { token });
-  if (booleanAt(body, "data", DISABLE_CACHE) === true) return undefined;
-  return (await findAffectedMounts(bao, token, { only: ["transit-cache"], seconds }))["transit-cache"];
+): Promise<readonly string[]> {
+  if (!(await runsWithCache(bao, token))) return [];
+  const found = await listAffectedMounts(bao, token, { only: ["transit-cache"], seconds });
+  return found.get("transit-cache") ?? [];
+}
+
+/**
+ * Stores each key that the mounts list, with the versions that a failed rotation has left only in memory.
+ * @throws Error at the first key that cannot be read or stored
+ */
+export async function storeListedKeys(
+  bao: OpenBao,
+  token: Credential,
+  mounts: readonly string[],
+  seconds: number,
+): Promise<void> {
+  const reader = new InventoryReader(bao, token, seconds);
+  for (const mount of mounts)
+    for (const name of (await reader.list("", `${mount}keys`)).keys) {
+      const key = `${mount}keys/${name}`;
+      // The request would bring a soft-deleted key back.
+      if (booleanAt((await reader.read("", key)).data, "soft_deleted") !== false) continue;
+      const reply = await bao.request("POST", `/v1/${encodePath(key)}/${STORE_KEY}`, { token });
+      if (reply.status !== 200 && reply.status !== 204) throw unexpected(bao, "storing a transit key", reply);
+    }
 }

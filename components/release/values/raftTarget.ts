@@ -125,7 +125,7 @@ async function keptOptions(
 async function chooseOptions(
   kube: KubeReader,
   { namespace, release, standbyReads = false, keepCache = false }: RaftTarget,
-  { largestFile = 0, cachesTransitKeys = false }: StoreFacts,
+  { largestFile = 0, risksTransitKeys = false }: StoreFacts,
 ): Promise<RaftTuning> {
   const set = await kube.find(`${statefulSetsPath(namespace)}/${release}`);
   const { files } = await readAdditionalConfig(kube, namespace, set);
@@ -134,7 +134,7 @@ async function chooseOptions(
   return {
     ...entryLimit(largestFile),
     keepsStandbyReads: standbyReads || isInFiles(standbyReadsSetting),
-    disablesCache: cachesTransitKeys && !keepCache && !isInFiles(cacheSetting),
+    disablesCache: risksTransitKeys && !keepCache && !isInFiles(cacheSetting),
   };
 }
 

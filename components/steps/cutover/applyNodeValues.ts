@@ -15,6 +15,7 @@ import { labelActive } from "../../server/activeLabel";
 import { checkFirstPeer } from "../../server/firstPeer";
 import { readServerState } from "../../server/serverState";
 import { losesNodeId, settleNode } from "../../server/soleNode";
+import { protectLeaderMemory } from "../../server/leaderMemory";
 import { proveSuccessors } from "../../server/successor/prove";
 import { refuseLosingEdits, refuseUnplannedChanges } from "../editGuard";
 import { askForRaftValues } from "./awaitRaftValues";
@@ -42,7 +43,11 @@ export const applyNodeValues: Step<"raft-values", typeof READS, Facts<"raft-valu
     const delivery = deliveryOf(ctx.input);
     const { unfitPod } = (await ctx.journal.done("prepare-node"))?.observed ?? {};
     const current = await readServerState(ctx);
-    if (unfitPod !== undefined) await proveSuccessors(ctx, [`${ctx.input.release}-0`]);
+    // Kubernetes may replace such a pod as soon as the values are applied.
+    if (unfitPod !== undefined) {
+      await proveSuccessors(ctx, [`${ctx.input.release}-0`]);
+      await protectLeaderMemory(ctx, [`${ctx.input.release}-0`]);
+    }
     await labelActive(ctx, current, true);
     await refuseLosingEdits(ctx);
     await rememberObjects(ctx);

@@ -9,7 +9,6 @@ import { MISSING_TOOL, throwUnlessSucceeded } from "../../jobs/jobResult";
 import { runJob } from "../../jobs/nodeJob";
 import { nodeIdJob } from "../../jobs/stepJobs";
 import { field, type ServerConfig } from "../../openbao/config/configBlocks";
-import { cacheSetting } from "../../openbao/config/cacheSetting";
 import { isFixedId, isGeneratedId } from "../../openbao/config/raftStorage";
 import { outdatedPods } from "../../server/outdatedPods";
 import { storageBlock } from "../../openbao/config/serverConfig";
@@ -35,8 +34,6 @@ declare module "../../cluster/stepFacts" {
       file: "prepareNode";
       facts: {
         nodeId: string;
-        /** True unless the config with which the node keeps running has disabled the cache. */
-        hasCache: boolean;
         /** The uid of the pod, if it cannot keep running with the config for a cluster. */
         unfitPod: string;
       };
@@ -77,8 +74,7 @@ export const prepareNode: Step<"prepare-node", typeof READS, Facts<"prepare-node
     if (await needsIdFile(ctx, nodeId, current, config)) await saveNodeId(ctx, nodeId, pod0?.spec?.nodeName);
     await labelActive(ctx, current, true);
     const restarts = restartsWithConfig(statefulSet) || unreachableClusterAddress(config) !== undefined;
-    const hasCache = cacheSetting(config) !== "disabled";
-    return { nodeId, hasCache, unfitPod: restarts ? pod0?.metadata?.uid : undefined };
+    return { nodeId, unfitPod: restarts ? pod0?.metadata?.uid : undefined };
   },
 
   verify: verifiedByAct,

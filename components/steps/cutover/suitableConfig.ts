@@ -11,7 +11,7 @@ const NEXT_RUN = "The next run of this stage puts that setting into the Helm val
 /** @throws Refused if the rendered config lacks a setting that the store needs (I13, F118) */
 export async function refuseUnsuitableConfig(ctx: StepContext<"keepCache">): Promise<void> {
   const [config, journal] = await Promise.all([serverConfig(ctx), ctx.journal.entries()]);
-  const { largestFile = 0, cachesTransitKeys = false } = storeFacts(journal);
+  const { largestFile = 0, risksTransitKeys = false } = storeFacts(journal);
   const { maxEntrySize = DEFAULT_MAX_ENTRY_BYTES } = deployedOptions(config);
   if (entryBytes(largestFile) > maxEntrySize)
     throw new Refused(
@@ -19,7 +19,7 @@ export async function refuseUnsuitableConfig(ctx: StepContext<"keepCache">): Pro
       "I13",
       NEXT_RUN,
     );
-  if (cachesTransitKeys && ctx.input.keepCache !== true && cacheSetting(config) === "not-set")
+  if (risksTransitKeys && ctx.input.keepCache !== true && cacheSetting(config) === "not-set")
     throw new Refused(
       `a transit mount could lose keys, because the Raft config lacks ${DISABLE_CACHE_LINE}`,
       "F118",

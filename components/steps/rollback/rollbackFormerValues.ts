@@ -21,6 +21,7 @@ import { renderedText, rendersRaft } from "../../server/renderedConfig";
 import { readServerState } from "../../server/serverState";
 import { restartsWithConfig } from "../../cluster/restartMarkers";
 import { settleNode } from "../../server/soleNode";
+import { protectLeaderMemory } from "../../server/leaderMemory";
 import { proveSuccessors } from "../../server/successor/prove";
 import { outdatedPods } from "../../server/outdatedPods";
 import { refuseLosingEdits } from "../editGuard";
@@ -59,7 +60,10 @@ export const rollbackFormerValues: Step<"rollback-former-values", typeof READS> 
     const first = `${ctx.input.release}-0`;
     const before = await readServerState(ctx);
     const nodeCount = Math.max(ctx.input.replicas, before.statefulSet.spec?.replicas ?? 1);
-    if (restartsWithConfig(before.statefulSet)) await proveSuccessors(ctx, [first]);
+    if (restartsWithConfig(before.statefulSet)) {
+      await proveSuccessors(ctx, [first]);
+      await protectLeaderMemory(ctx, [first]);
+    }
     // With the former values, the Services may route to the followers even while those are stopping.
     const mayScale = !deliveryOf(ctx.input).userAppliesValues;
     if (mayScale && (await currentLeader(ctx)) !== undefined) await dropFollowers(ctx, nodeCount);

@@ -109,13 +109,14 @@ export const rollbackStop: Step<"rollback-stop", typeof READS> = {
     // The test pod can take minutes, so it runs before the login is renewed. stopAllServers reuses its result.
     await proveSoleSuccessor(ctx, "rollback");
     await renewLogin(ctx, isAvailable);
-    await stopAllServers(ctx, "rollback", async () => {
+    const beforeStop = async (): Promise<void> => {
       await ctx.lease.assertHeld();
       if (ctx.input.rollbackMode === "keep-writes" && (await isServingRaft(ctx)))
         await recordRaftIssuers(ctx);
       await refuseUnwatchedOutage(isAvailable);
       announceOutage(ctx);
-    });
+    };
+    await stopAllServers(ctx, "rollback", beforeStop, ctx.input.rollbackMode !== "keep-writes");
   },
 
   async verify(ctx): Promise<Facts<"rollback-stop">> {

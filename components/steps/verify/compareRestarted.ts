@@ -4,9 +4,11 @@
 // strict comparison, every item still exists, unchanged or in a newer version. The leader serves every mount that worked
 // before.
 import { isEntryOf } from "../../cluster/journal";
-import type { Facts, StepContext } from "../../run/step";
+import type { Facts, Step, StepContext } from "../../run/step";
 import { withLeaderOnly } from "../../server/leaderOnly";
 import { podNames, readServerState } from "../../server/serverState";
+import { requireLeader } from "../../server/leader";
+import { makeFirstWrites } from "../firstWrites";
 import { compareStep } from "../inventorySteps";
 import { requireWorkingLeader } from "../mountVerdict";
 import { handOver } from "./handOver";
@@ -20,10 +22,17 @@ declare module "../../cluster/stepFacts" {
 
 const comparison = compareStep("compare-restarted");
 
-export const compareRestarted = onlyBeforeLanding<typeof comparison>({
+const READS = [...comparison.reads, "unusedKvWaived"] as const;
+
+export const compareRestarted = onlyBeforeLanding<
+  Step<"compare-restarted", typeof READS, Facts<"compare-restarted">>
+>({
   ...comparison,
+  reads: READS,
   async act(ctx): Promise<Facts<"compare-restarted">> {
     await repeatFailover(ctx);
+    // The cutover's write has stored no salt in a mount whose first write had already failed on a single Raft node.
+    if (ctx.input.method.keepsStore) await makeFirstWrites(ctx, await requireLeader(ctx));
     return comparison.act(ctx);
   },
 });

@@ -11,7 +11,7 @@ describe("the Helm values of stage cutover", () => {
   it("include the entry size limit and cache setting that earlier steps of the same run have found necessary (I13, F118)", async () => {
     const [fixture, config] = [standaloneFixture(), configOf({ stage: "cutover" })];
     const live = await readLiveConfig(fixture.kube, config, []);
-    assert.doesNotMatch(JSON.stringify(live.raftConfig), /max_entry_size|disable_cache/);
+    assert.doesNotMatch(JSON.stringify(live.raftConfig), /max_entry_size/);
     withJournal(fixture, [
       ["inventory-backup", "done", { affected: { "transit-cache": { count: 1, mounts: ["t/"] } } }],
       ["file-copy", "done", { largest: 1_200_000 }],

@@ -60,6 +60,8 @@ const CHANGES: Record<keyof MigrationConfig, [value: unknown, field: InputField 
     [waiver("nodes-for-replicas"), "followerNodesWaived"],
     [waiver("reviewer-token"), "reviewerTokenWaived"],
     [waiver("rollback-version"), "wayBackWaived"],
+    [waiver("transit-cache"), "all"],
+    [waiver("unused-kv"), "unusedKvWaived"],
     [waiver("reclaim-policy"), "none"],
   ],
   trial: [[{ containers: [] }, "trial"]],

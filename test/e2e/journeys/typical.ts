@@ -130,8 +130,8 @@ export function typicalInstallation(): void {
     assert.deepEqual([isSynced(application), at(application, "spec", "syncPolicy")], [true, SYNC_POLICY]);
   });
 
-  it("keeps the cache on, because the store has no transit mount", async () => {
-    assert.equal(at(await request("GET", "sys/config/state/sanitized"), "data", "disable_cache"), false);
+  it("turns the cache off, although the store has no transit mount yet", async () => {
+    assert.equal(at(await request("GET", "sys/config/state/sanitized"), "data", "disable_cache"), true);
   });
 
   it(`has shown at most ${MAX_ROWS} lines, with no refusal, secret, step id, or command of Pulumi or kubectl`, () => {

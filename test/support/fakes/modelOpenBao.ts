@@ -130,6 +130,7 @@ export class ModelOpenBao implements OpenBao {
         under("sys/leases/lookup/", leases)
       );
     }
+    if (at === "sys/config/state/sanitized") return ok({ disable_cache: true });
     if (at === "sys/mounts") {
       const mount = (type: string, options: object | null) => ({
         type,

@@ -9,12 +9,8 @@ import {
   LOST_IN_MERGE,
   useOneConfigFile,
 } from "../../availability/staleReads";
-import { DISABLE_CACHE } from "../../../openbao/config/cacheSetting";
-import { describeMounts } from "../../../openbao/differences/differences";
-import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
 import { tagOf } from "../../../openbao/imageTag";
 import { hasValuesAheadOfStop, isPastOldServer, server0 } from "../../derived/progress";
-import { lastDone } from "../../../cluster/journal";
 import { valueOr } from "../../read/observed";
 import { fail, judgeExisting, judgeObserved, notApplicable, pass, shortList, type Check } from "../check";
 import { advertiseCoveredName, uncoveredHost } from "./leaderAddress";
@@ -75,39 +71,6 @@ export const clientChecks: readonly Check[] = [
       `${applyValues(config)} The migration restarts the server anyway.`,
       ...acceptStandbyReads(config),
     ],
-  },
-  {
-    id: "transit-cache",
-    stage: "every",
-    hazard: {
-      ids: ["F118"],
-      loss: "a transit key may exist only in the leader's memory. The stages verify and harden and a rollback then destroy it, as any change of leader does, and its ciphertexts can never be decrypted",
-    },
-    severity: "warn",
-    waivable: true,
-    alsoRollback: true,
-    examines: `the transit mounts of a server that runs on Raft, and the setting ${DISABLE_CACHE} in its config`,
-    judge: (state) => {
-      const expected = "no transit mount that caches its keys on Raft";
-      if (server0(state)?.seal.storageType === "file")
-        return notApplicable("the server runs on file storage");
-      // A single Raft node keeps running with its former config until stage verify.
-      const journal = valueOr(state.journal, []);
-      const isPending =
-        lastDone(journal, "prepare-node")?.observed.hasCache === true &&
-        lastDone(journal, "restart-nodes") === undefined;
-      if (valueOr(state.serverConfig, undefined)?.cache === "disabled" && !isPending)
-        return pass("the cache is disabled", expected);
-      if (!state.affectedMounts.known) return notApplicable("no active server has listed its mounts");
-      const caching = state.affectedMounts.value["transit-cache"];
-      return caching === undefined
-        ? notApplicable("no transit mount caches its keys")
-        : fail(
-            `the server runs on Raft, and caches the transit keys of ${describeMounts(caching)}`,
-            expected,
-          );
-    },
-    remedy: STORE_KEYS_FIRST,
   },
   {
     id: "leader-address",

@@ -7,6 +7,8 @@ import { pod0, server0 } from "../../derived/progress";
 import type { ClusterState } from "../../read/clusterState";
 import { valueOr } from "../../read/observed";
 import { STORE_KEYS_FIRST } from "../../../openbao/differences/unstoredKeys";
+import { TRANSIT_CACHE_CHECK } from "../../../run/stepInput";
+import { waive } from "../../waivers";
 import { tagOf } from "../../../openbao/imageTag";
 import { hasFileStorage } from "../../../openbao/lacksFileStorage";
 import { isTagOlder } from "../../diagnosis/storeVersion";
@@ -60,11 +62,15 @@ export function restartServer(config: MigrationConfig, state: ClusterState | und
   ];
 }
 
-/** The server config is no evidence here, because the pod may have started with an earlier one. */
 function mayHoldUnstoredKeys(state: ClusterState): boolean {
-  const { affectedMounts: mounts } = state;
-  const isOnRaft = server0(state)?.seal.storageType === "raft";
-  return isOnRaft && (!mounts.known || mounts.value["transit-cache"] !== undefined);
+  const { cachingMounts: mounts } = state;
+  return server0(state)?.seal.storageType === "raft" && (!mounts.known || mounts.value !== undefined);
+}
+
+/** Returns the rescue of the transit keys, and the waiver with which the user confirms it. */
+export function storeKeysAndWaive(config: MigrationConfig, now: string): RemedyPart[] {
+  const confirm = waive(TRANSIT_CACHE_CHECK, "The transit keys are stored", config, now);
+  return [...STORE_KEYS_FIRST, "When all keys are stored, confirm it:", confirm];
 }
 
 /** Returns true if a new pod of the first server is known to open the store that it is serving now. */

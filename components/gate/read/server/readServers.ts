@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { findAffectedMounts } from "../../../openbao/differences/affectedMounts";
+import { runsWithCache } from "../../../openbao/differences/unstoredKeys";
 import { leasingMounts } from "../../../openbao/hardenNeeds";
 import { unlessNoKey, NoKey, rootTokenOf, type KeySecretObject } from "../../../openbao/keys/keySecret";
 import { migrationMethod } from "../../../config/migrationMethod";
@@ -61,11 +62,13 @@ export function readServers(
   const view = ask("the requests to OpenBao that need the token", (bao, token) =>
     tokenView(bao, token, reader.timeoutMs, finalSnapshot),
   );
+  const isOnRaft = servers.then((answers) =>
+    Object.values(answers).some((one) => one.known && one.value.seal.storageType === "raft"),
+  );
   // The mounts come last, so that their requests do not use up a rate limit quota that the checks need.
-  const affectedMounts = Promise.all([servers, view]).then(([answers]) => {
-    const isOnRaft = Object.values(answers).some((one) => one.known && one.value.seal.storageType === "raft");
+  const affectedMounts = Promise.all([isOnRaft, view]).then(([onRaft]) => {
     const only =
-      isOnRaft && fromFileStorage
+      onRaft && fromFileStorage
         ? (["transit-cache", "stored-issuer", "forbidden-issuer"] as const)
         : undefined;
     return ask("OpenBao's mounts", (bao, token) =>
@@ -94,6 +97,14 @@ export function readServers(
     token: view,
     affectedMounts,
     podTokenMounts,
+    cachingMounts: Promise.all([isOnRaft, affectedMounts]).then(([onRaft, mounts]) => {
+      if (!mounts.known) return mounts;
+      const transit = mounts.value["transit-cache"];
+      if (!onRaft || transit === undefined) return known(undefined);
+      return ask("OpenBao's config", async (bao, token) =>
+        (await runsWithCache(bao, token)) ? transit : undefined,
+      );
+    }),
     leasingMounts: mindsLeases
       ? ask("the leases of OpenBao's secrets engines", leasingMounts)
       : Promise.resolve(known(undefined)),

@@ -3,6 +3,7 @@ import { restart, type RestartIo } from "../../../../components/cli/servers/rest
 import { NS, STATEFUL_SET } from "../../../support/fixtures/gateFixture";
 import { OperatedCluster, podPath } from "./operatedCluster";
 import { withTransitMount } from "../../gate/checks/planted/clientHazards";
+import { StepFixture } from "../../../support/fixtures/stepContext";
 import { refuses } from "../../../support/refuses";
 import { LeaseHeld } from "../../../../components/cluster/lease";
 import { Refused } from "../../../../components/run/step";
@@ -99,20 +100,41 @@ describe("the command restart", () => {
       assert.equal(/OLD\s+DATA[^]*disable_standby_reads = true/.test(cluster.said.join("\n")), warns);
     });
 
-  for (const [hasTransit, isCacheOff, warns] of [
-    [true, false, true],
-    [true, true, false],
-    [false, false, false],
-  ] as const)
-    it(`${warns ? "warns" : "does not warn"} of transit keys that may exist only in the cache, ${hasTransit ? "with" : "without"} a transit mount and with the cache ${isCacheOff ? "off" : "on"}`, async () => {
+  describe("of a leader with a transit mount, to roll out disable_cache (F118),", () => {
+    function rescued(): OperatedCluster {
       const cluster = new OperatedCluster().apply("2.4.0", { more: "disable_cache = true" });
-      const leader = cluster.fixture.servers["openbao-0"]!;
-      leader.data = { ...leader.data, "GET /v1/sys/config/state/sanitized": { disable_cache: isCacheOff } };
-      if (hasTransit) withTransitMount(cluster.fixture);
-      await run(cluster, { ask: () => Promise.resolve("no") });
-      const said = cluster.said.join(" ");
-      assert.deepEqual([/transit/.test(said), /crypto\/[^]*NAME\/rotate/.test(said)], [warns, warns]);
+      withTransitMount(cluster.fixture);
+      return cluster;
+    }
+    const waiverUntil = (expires: string) => [
+      { check: "transit-cache", reason: "The keys are stored", expires },
+    ];
+    const io: RestartIo = { ask: () => Promise.resolve("yes"), saveSnapshot: () => assert.fail() };
+
+    it("is refused before the question, with the rescue and the waiver, unless that is still valid", async () => {
+      for (const waivers of [[], waiverUntil("2020-01-01")]) {
+        const cluster = rescued();
+        const refused = restart(cluster.command({ waivers }), { ...io, ask: () => assert.fail() });
+        await refuses(refused, "F118", /crypto\/[^]*NAME\/soft-delete-restore[^]*transit-cache/);
+        assert.deepEqual(cluster.events, []);
+      }
     });
+
+    it("replaces every pod once the user has confirmed that the keys are stored", async () => {
+      const cluster = rescued();
+      const { input } = new StepFixture("restart-command").with({ replicas: 3, transitCacheWaived: true });
+      cluster.overrides = { input };
+      await restart(cluster.command({ waivers: waiverUntil("2999-01-01") }), io);
+      assert.deepEqual(cluster.events, IN_TURN);
+    });
+
+    it("needs no waiver if the leader runs without the cache", async () => {
+      const cluster = rescued();
+      cluster.server(0).data!["GET /v1/sys/config/state/sanitized"] = { disable_cache: true };
+      await run(cluster);
+      assert.deepEqual(cluster.events, IN_TURN);
+    });
+  });
 
   /**
    * Limits the Service to the leader, as a killed run leaves it. Returns a function that tells whether it is

@@ -283,7 +283,10 @@ describe("the briefing that the command stage shows before it asks for approval"
       lines.includes('  - storage "file" {') && lines.includes('  + storage "raft" {'),
       lines.join("\n"),
     );
-    assert.match(lines.slice(-2).join("\n"), /\+ disable_standby_reads = true\n.*can get old data/);
+    assert.match(
+      lines.slice(-3).join("\n"),
+      /\+ disable_standby_reads = true\n.*disable_cache = true\n.*old reads/,
+    );
   });
 
   for (const credential of [

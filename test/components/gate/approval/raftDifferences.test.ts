@@ -43,7 +43,7 @@ describe("the list of what behaves differently on Raft", () => {
     assert.match(differences[0]!.text, /gets disable_cache = true, because .* CPU.* keepCache/);
     for (const shown of [formatReport(report), lines, outage])
       assert.ok(flat(shown).includes(`- crypto/: ${differences[0]!.text}`), flat(shown));
-    assert.match(changes, /\+ disable_cache = true .*losing keys.*CPU/);
+    assert.match(changes, /\+ disable_cache = true .*lost transit keys.*CPU/);
   });
 
   for (const [title, fixture, more] of [
@@ -89,8 +89,20 @@ describe("the list of what behaves differently on Raft", () => {
       flat(differenceLines(differencesAhead(recorded, configOf()))),
       /crypto\/: The Raft config gets/,
     );
-    assert.equal(storeFactsIn(recorded).cachesTransitKeys, true);
+    assert.equal(storeFactsIn(recorded).risksTransitKeys, true);
     const fresh = differencesAhead(await unread(standaloneFixture()), configOf());
     assert.match(flat(differenceLines(fresh)), /is not known: too slow/);
+  });
+
+  it("turns the cache off without a transit mount, unless the version keeps the key of a malformed request", async () => {
+    const risks = async (version: string) => {
+      const fixture = standaloneFixture();
+      fixture.servers["openbao-0"]!.seal["version"] = version;
+      const recorded = withJournal(standaloneFixture(), [["inventory-backup", "done", { version }]]);
+      const states = [await fixture.readState(), { ...(await recorded.readState()), servers: {} }];
+      return states.map((state) => storeFactsIn(state).risksTransitKeys);
+    };
+    assert.deepEqual(await risks("2.6.6"), [true, true]);
+    assert.deepEqual(await risks("2.7.4"), [false, false]);
   });
 });

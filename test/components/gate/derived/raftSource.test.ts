@@ -114,20 +114,20 @@ for (const mode of ["standalone", "ha"])
       assert.match(await restart(pending), /^Store the transit keys first/);
       const unread = {
         ...(await bareNode(mode).readState(CONFIG)),
-        affectedMounts: { known: false, why: "denied" },
+        cachingMounts: { known: false, why: "denied" },
       };
       assert.match(printed(restartServer(CONFIG, unread as never)), /^Store the transit keys first/);
     });
 
-    it("still warns of cached transit keys while only the ConfigMap has disabled the cache", async () => {
+    it("still reports cached transit keys while only the ConfigMap has disabled the cache", async () => {
       const fixture = withTransitMount(bareNode(mode, nodeConfig("", "disable_cache = true\n")));
-      const outcomeAfter = async (step: "failover-drill" | "restart-nodes") => {
-        fixture.kube.put(JOURNAL, journalOf(["prepare-node", "done", { hasCache: true }], [step, "done"]));
+      const finding = async () => {
         const { rows } = (await fixture.gate(CONFIG)).report;
         return rows.find(({ check }) => check.id === "transit-cache")!.judgement.found;
       };
-      assert.match(await outcomeAfter("failover-drill"), /caches the transit keys/);
-      assert.match(await outcomeAfter("restart-nodes"), /the cache is disabled/);
+      assert.match(await finding(), /caches the transit keys/);
+      fixture.servers["openbao-0"]!.data!["GET /v1/sys/config/state/sanitized"] = { disable_cache: true };
+      assert.match(await finding(), /no Raft leader caches/);
     });
 
     it("refuses a node whose id would change at its next restart", async () => {

@@ -14,7 +14,7 @@ import { configOf, RELEASE, standaloneFixture } from "../../../support/fixtures/
 const NAMES = { namespace: "openbao", release: "openbao", replicas: 3 };
 const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
 const MAP = { listener: { tcp: { tls_disable: 1 } }, storage: { file: { path: "/d" } } };
-const TRANSIT = { cachesTransitKeys: true, largestFile: 1_200_000 };
+const TRANSIT = { risksTransitKeys: true, largestFile: 1_200_000 };
 
 function target(store: object, { kube } = standaloneFixture(), more: object = {}) {
   return raftTarget(kube, { ...NAMES, ...more }, fluxRelease(kube.peek(RELEASE)!), store);

@@ -9,6 +9,8 @@ import { configOf } from "../../../support/fixtures/gateFixture";
 import { fluxRelease } from "../../../../components/release/flux/helmRelease";
 
 const NAMES = { release: "openbao", namespace: "openbao", replicas: 3 };
+/** The options that the edit of Git gets by default. */
+const CONFIG = configOf({ performanceMultiplier: 5, keepCache: true });
 const HCL = 'listener "tcp" {\n  tls_disable = 1\n}\nstorage "file" {\n  path = "/d"\n}\n';
 const MAP = { ui: true, storage: { file: { path: "/d" } }, listener: { tcp: { tls_disable: 1 } } };
 /** The same map with sorted keys, as the API server returns it. */
@@ -29,7 +31,7 @@ const noObject = () => Promise.resolve(undefined);
 
 async function live(values: Values): Promise<unknown> {
   const kube = { get: () => Promise.resolve(releaseOf(values)), find: noObject } as unknown as KubeClient;
-  return (await readLiveConfig(kube, configOf({ performanceMultiplier: 5 }), [])).raftConfig;
+  return (await readLiveConfig(kube, CONFIG, [])).raftConfig;
 }
 
 function landed(values: Values): unknown {
@@ -73,7 +75,7 @@ describe("the server config in the form that the chart takes", () => {
     const get = (path: string) =>
       Promise.resolve(path.endsWith("/configmaps/openbao-config") ? map : releaseOf(valuesOf(undefined)));
     const kube = { get, find: noObject } as unknown as KubeClient;
-    const { raftConfig } = await readLiveConfig(kube, configOf({ performanceMultiplier: 5 }), []);
+    const { raftConfig } = await readLiveConfig(kube, CONFIG, []);
     assert.equal(raftConfig, landed(valuesOf(HCL)));
   });
 

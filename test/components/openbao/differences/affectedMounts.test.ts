@@ -3,6 +3,7 @@ import { findAffectedMounts } from "../../../../components/openbao/differences/a
 import type { OpenBao } from "../../../../components/openbao/openBaoClient";
 
 const KV2 = { type: "kv", options: { version: "2" } };
+const ROOT = { "sys/capabilities-self": { capabilities: ["root"] } };
 const ONE = { keys: ["a"] };
 
 /** Simulates a server with this data, by namespace and path. A number stands for an HTTP status. */
@@ -42,8 +43,18 @@ describe("findAffectedMounts, which looks for mounts that behave differently on 
     ["a transit mount without keys", engine({ type: "transit" }), "transit-cache"],
     ["a transit mount without a cache", engine({ type: "transit", config: { force_no_cache: true } }), ""],
     ["KV v1", engine({ type: "kv" }), ""],
-    ["KV v2 with a secret", engine(KV2, { "m/metadata/": ONE }), "deadlock"],
-    ["KV v2 without a secret", engine(KV2), "empty-kv deadlock"],
+    [
+      "KV v2 with a secret",
+      engine(KV2, { "m/metadata/": ONE, "m/metadata/a": { current_version: 1 } }),
+      "deadlock",
+    ],
+    ["KV v2 without a secret", engine(KV2, ROOT), "empty-kv deadlock"],
+    [
+      "KV v2 with only metadata",
+      engine(KV2, { ...ROOT, "m/metadata/": ONE, "m/metadata/a": { current_version: 0 } }),
+      "empty-kv deadlock",
+    ],
+    ["KV v2 without a secret, which the token may not write", engine(KV2), "empty-kv forbidden-kv deadlock"],
     ["an unused database mount", engine({ type: "database" }), ""],
     [
       "a database mount with a static role",

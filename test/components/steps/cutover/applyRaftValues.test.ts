@@ -56,6 +56,7 @@ function rolledOver(fixture: StepFixture, type = "RollingUpdate") {
   fixture.kube.patch(STATEFUL_SET, { spec });
 }
 
+const SUITABLE = 'storage "raft" {}\ndisable_cache = true';
 const appliedValues = (config: string) => merged(raftLayer(config), { server: { ha: { replicas: 1 } } });
 
 describe("the Helm values for Raft, which step stop applies while the old server still runs,", () => {
@@ -73,7 +74,7 @@ describe("the Helm values for Raft, which step stop applies while the old server
 
   it("are not applied again if an interrupted run had already applied them (hazard F1)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
-      .release(appliedValues('storage "raft" {}'), true)
+      .release(appliedValues(SUITABLE), true)
       .rendered("raft");
     await runPhases(stop, obeyed(fixture));
     assert.deepEqual(told(fixture), ["label", "scale to 0"]);
@@ -81,8 +82,8 @@ describe("the Helm values for Raft, which step stop applies while the old server
 
   it("make the step fail without stopping the server if OpenBao rejects the config that the chart rendered (hazard F114)", async () => {
     const fixture = (await fixtures["paused"]!(new StepFixture("stop")))
-      .release(appliedValues('storage "raft" {}'), true)
-      .serverConfig('ui = yes\nstorage "raft" { retry_join {} }');
+      .release(appliedValues(SUITABLE), true)
+      .serverConfig('ui = yes\nstorage "raft" { retry_join {} }\ndisable_cache = true');
     const context = obeyed(fixture);
     jobsEndInTurn(fixture, "openbao-raft-trial", [25, { said: "Unknown token" }]);
     await assert.rejects(runPhases(stop, context), /Unknown token.*\[F114\]/);

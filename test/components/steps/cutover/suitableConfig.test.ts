@@ -24,6 +24,11 @@ describe("a server config for Raft that was applied before the store was examine
   ] as const)
     it(`is reverted, and the server is not stopped, if the chart does not render a setting that the store needs (${hazard}), namely ${setting}`, async () => {
       const fixture = await fixtures["paused"]!(new StepFixture("stop"));
+      // This chart renders neither setting.
+      fixture.rendered = (storage) =>
+        fixture.serverConfig(
+          `storage "${storage}" { path = "/openbao/data" }\nlistener "tcp" { tls_disable = 1 }`,
+        );
       const recorded = await fixture.context.journal.done(step);
       await fixture
         .release(RAFT_VALUES, true)
@@ -56,7 +61,7 @@ describe("a server config for Raft that was applied before the store was examine
     [
       "the max_entry_size that an earlier release chose for a store with a large entry",
       LARGE,
-      'storage "raft" {\nmax_entry_size = "2097152"\n}',
+      'storage "raft" {\nmax_entry_size = "2097152"\n}\ndisable_cache = true',
       {},
     ],
   ] as const)

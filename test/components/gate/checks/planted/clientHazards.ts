@@ -1,3 +1,5 @@
+import { TOKEN_PATHS } from "../../../../../components/gate/read/server/readOpenBao";
+import { VOTE_PATHS } from "../../../../../components/openbao/raftVotes";
 import { RESTORE, RAFT_CONFIG, rendered, soleRaftFixture } from "../../../../support/fixtures/carryFixtures";
 import { base64, NS, raftFixture, RELEASE, type GateFixture } from "../../../../support/fixtures/gateFixture";
 import { FILE, started } from "./configHazards";
@@ -28,6 +30,18 @@ export const clientHazards: readonly PlantedHazard[] = [
     fixture: raftFixture,
     plant: withTransitMount,
     found: /caches the transit keys of crypto\//,
+  },
+  {
+    check: "unused-kv",
+    title: "an unused KV v2 mount to which the token may not write (F118)",
+    plant(fixture) {
+      const mounts = { "fresh/": { type: "kv", options: { version: "2" } } };
+      const one = fixture.servers["openbao-0"]!;
+      one.data = { ...one.data, "GET /v1/sys/mounts": mounts };
+      const votes = Object.fromEntries(VOTE_PATHS.map((path) => [path, ["update"]]));
+      one.capabilities = { ...TOKEN_PATHS, ...votes } as Record<string, string[]>;
+    },
+    found: /may not make the first write to the unused KV v2 mount fresh\//,
   },
   {
     check: "standby-reads",

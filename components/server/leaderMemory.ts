@@ -1,0 +1,81 @@
+// Keeps the program from destroying what a Raft leader has only in its memory: a transit key, or the salt of a KV v2
+// mount. podControl.ts and stepDown.ts call this before they stop the leader or make it step down.
+import { docsPath } from "../config/commands";
+import { describeMounts, DIFFERENCES_PAGE, sampleOf } from "../openbao/differences/differences";
+import { findUnsaltedMounts } from "../openbao/differences/kvSalt";
+import {
+  describeCachedKeys,
+  findCachingMounts,
+  STORE_KEYS_FIRST,
+  storeListedKeys,
+} from "../openbao/differences/unstoredKeys";
+import { isLeader, sealStatus } from "../openbao/openBaoStatus";
+import { Refused, type StepContext } from "../run/step";
+import { TRANSIT_CACHE_CHECK } from "../run/stepInput";
+
+const STORE_AND_WAIVE = [
+  ...STORE_KEYS_FIRST,
+  `Its last step is a waiver for the check ${TRANSIT_CACHE_CHECK}, with which the run goes on.`,
+];
+
+/**
+ * Does nothing unless one of the pods is the active Raft leader, so it never prolongs an outage.
+ * @throws Refused if the leader has the only copy of a salt, or may have that of a transit key (F118)
+ */
+export async function protectLeaderMemory(ctx: StepContext, pods: readonly string[]): Promise<void> {
+  const leads = await Promise.all(pods.map((pod) => leadsRaft(ctx, pod)));
+  const leader = pods.find((_, at) => leads[at]);
+  if (leader === undefined) return;
+  await refuseUnstoredSalts(ctx, leader);
+  await protectTransitKeys(ctx, leader);
+}
+
+async function leadsRaft(ctx: StepContext, pod: string): Promise<boolean> {
+  try {
+    return (await isLeader(ctx.bao(pod))) && (await sealStatus(ctx.bao(pod))).storageType !== "file";
+  } catch {
+    // Nothing can be rescued from a server that does not answer, and a new pod may be its only cure.
+    return false;
+  }
+}
+
+async function protectTransitKeys(ctx: StepContext, leader: string): Promise<void> {
+  const { transitCacheWaived: isWaived = false, podTimeoutSeconds, step } = ctx.input;
+  let mounts: readonly string[];
+  try {
+    mounts = await findCachingMounts(ctx.bao(leader), await ctx.token(), podTimeoutSeconds);
+    // The waiver may be days old.
+    if (isWaived) return await storeListedKeys(ctx.bao(leader), await ctx.token(), mounts, podTimeoutSeconds);
+  } catch (error) {
+    const { message } = error as Error;
+    // A leader that fails requests may be the very reason for a rollback.
+    if (isWaived || step.startsWith("rollback-") || !(await leadsRaft(ctx, leader)))
+      return ctx.log(
+        `Warning: the program could not store the transit keys of ${leader}, if any: ${message}`,
+      );
+    throw new Refused(
+      `${leader} was left as the leader, because it is not known whether it caches transit keys: ${message}`,
+      "F118",
+      ["Run the command again. If the error stays, take the risk as real.", ...STORE_AND_WAIVE],
+    );
+  }
+  if (mounts.length === 0) return;
+  const why = `${describeCachedKeys(sampleOf(mounts))}. ${leader} was left as the leader`;
+  throw new Refused(why, "F118", STORE_AND_WAIVE);
+}
+
+async function refuseUnstoredSalts(ctx: StepContext, leader: string): Promise<void> {
+  let mounts: readonly string[];
+  try {
+    mounts = await findUnsaltedMounts(ctx.bao(leader), await ctx.token(), ctx.input.podTimeoutSeconds);
+  } catch (error) {
+    const { message } = error as Error;
+    return ctx.log(`Warning: it is not proven that the next leader can read each KV v2 mount: ${message}`);
+  }
+  if (mounts.length > 0)
+    throw new Refused(
+      `no other leader could read the secrets of ${describeMounts(sampleOf(mounts))}, because the very first write there has failed. ${leader} was left as the leader`,
+      "F118",
+      `Do not restart ${leader}. Copy the secrets to a new mount, and disable the old one, as "Rescue a KV v2 mount" in ${docsPath(DIFFERENCES_PAGE)} shows.`,
+    );
+}
