@@ -44,6 +44,7 @@ export async function findCachingMounts(
 
 /**
  * Stores each key that the mounts list, with the versions that a failed rotation has left only in memory.
+ * A mount in which the token may not do that is left out.
  * @throws Error at the first key that cannot be read or stored
  */
 export async function storeListedKeys(
@@ -59,6 +60,8 @@ export async function storeListedKeys(
       // The request would bring a soft-deleted key back.
       if (booleanAt((await reader.read("", key)).data, "soft_deleted") !== false) continue;
       const reply = await bao.request("POST", `/v1/${encodePath(key)}/${STORE_KEY}`, { token });
+      // The documented policy does not allow this request.
+      if (reply.status === 403) break;
       if (reply.status !== 200 && reply.status !== 204) throw unexpected(bao, "storing a transit key", reply);
     }
 }
