@@ -1,6 +1,7 @@
 # Saves a Raft snapshot every night, and keeps those of 14 days. Apply it after stage verify.
 #
 # In your copy of this file, replace openbao in BAO_ADDR with the name of your StatefulSet, and the image with your server's.
+# If you have disabled the active Service, leave out "-active": a standby redirects the request to the leader's pod.
 # With TLS, write https, and mount your CA for BAO_CACERT. Put the claim on other disks than those of the servers, or upload
 # the file. Then create the token, which each run renews, and test the CronJob once:
 #

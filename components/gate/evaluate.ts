@@ -52,7 +52,7 @@ export function evaluate(
   // An expired or unneeded waiver must not block a rollback, or a run that would end an outage.
   const isUnhealthy = isOnlyFinding(diagnosis, rows);
   const urgent = isGuessed(result) || config.rollback !== false || isEnding || isUnhealthy;
-  const waivers = urgent ? [] : waiverFindings(config.waivers, checks, rows, state.takenAt);
+  const waivers = urgent ? [] : waiverFindings(config, checks, rows, state.takenAt);
   const { takenAt, tookMs } = state;
   const report = {
     stage: config.rollback ? ("rollback" as const) : config.stage,

@@ -106,13 +106,21 @@ function changesWaivers(remedy: Remedy): boolean {
  * shift the index in the next finding's command.
  */
 export function waiverFindings(
-  waivers: readonly Waiver[],
+  { waivers, rehearsal }: MigrationConfig,
   checks: readonly Check[],
   rows: readonly Row[],
   now: string,
 ): readonly ConfigFinding[] {
+  const isIdle = (waiver: Waiver): boolean => {
+    const row = rows.find(({ check }) => check.id === waiver.check && check.waivable);
+    // A rehearsal has production's waivers, but not each of its hazards.
+    if (row?.outcome === "PASS") return rehearsal.throwAway;
+    // A waiver that has done its job may expire.
+    const isOver = row?.outcome === "DONE" || (row?.outcome === "WARN" && row.check.severity === "block");
+    return isOver && hasExpired(waiver, now);
+  };
   const findings = waivers.flatMap((waiver, index) => {
-    if (waiver === UNREADABLE_WAIVER || RETIRED_CHECKS.includes(waiver.check)) return [];
+    if (waiver === UNREADABLE_WAIVER || RETIRED_CHECKS.includes(waiver.check) || isIdle(waiver)) return [];
     const fault = waiverProblem(waiver, index, waivers, checks, rows, now);
     return fault === undefined ? [] : [{ key: configKey(`waivers[${index}]`), ...fault }];
   });

@@ -94,6 +94,14 @@ describe("waivers", () => {
     assert.match(twice.report.config[0]!.found, /already waived/);
   });
 
+  it("may expire once their check's stage is done", async () =>
+    assert.deepEqual((await gateOf(raftFixture(), waive("quota-room", "2026-11-23"))).report.config, []));
+
+  it("may name a check that passes in a rehearsal, which gets production's waivers", async () => {
+    const values = { ...waive("quota-room"), rehearsal: { throwAway: true } };
+    assert.deepEqual((await gateOf(standaloneFixture(), values)).report.config, []);
+  });
+
   it("must expire within 90 days", async () => {
     assert.deepEqual((await gateOf(quota(), waive("quota-room", "2027-02-22"))).report.config, []);
     const { config } = (await gateOf(quota(), waive("quota-room", "2027-02-23"))).report;

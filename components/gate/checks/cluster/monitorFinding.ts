@@ -1,5 +1,5 @@
 // Says that no monitor will scrape a sealed server, and derives the monitor that does from the user's own.
-import { headlessService } from "../../../chart/objects";
+import { activeService, headlessService } from "../../../chart/objects";
 import { listAt } from "../../../cluster/fields";
 import { docsPath } from "../../../config/commands";
 import type { MigrationConfig } from "../../../config/configSchema";
@@ -34,7 +34,7 @@ export function unscrapedServers(
       "Add this copy of it to your manifests, or apply it with kubectl. It selects every server, and you can add it at any time:",
       snippetOf(toYaml(copyForAll(monitor, usesToken))),
       usesToken
-        ? `With a token, a sealed server refuses the scrape, and a standby answers with the active server's metrics. So the copy keeps only one metric, and your alert for a sealed server must be up{job="${job}"} == 0. Keep the original for the other metrics.`
+        ? `With a token, a sealed server refuses the scrape, and a standby answers with the active server's metrics. So the copy keeps only one metric, and your alert for a sealed server must be up{job="${job}"} == 0. Keep the original for the other metrics.${monitor.isOfChart ? ` That one needs the Service ${activeService(release)}, so without that Service remove the copy's rule "keep".` : ""}`
         : `Its metrics have the label job="${job}". After stage land, and once Prometheus shows the new targets, ${monitor.isOfChart ? `turn the original off (Helm value ${SWITCH})` : "remove the original"}, or a server is counted twice.`,
       `See ${docsPath(MONITORING_PAGE)}.`,
     ],

@@ -32,6 +32,7 @@ export const patchChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
+    skippedInOutage: true,
     examines:
       "the kustomization that lists git.patch or is going to, the patches that come after the committed file, or the values files of the Argo CD Application",
     judge(state, config) {

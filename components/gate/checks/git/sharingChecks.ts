@@ -56,6 +56,7 @@ export const sharingChecks: readonly Check[] = [
     },
     severity: "block",
     waivable: true,
+    skippedInOutage: true,
     examines:
       "manifests in the checkout that cannot be parsed, the generators of ApplicationSets, and whether Git has this cluster's root Kustomization or Application",
     judge(state, config) {

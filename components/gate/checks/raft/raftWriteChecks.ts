@@ -3,7 +3,7 @@ import { NEXT_POD_CHECK } from "../../../run/stepInput";
 import { NEXT_POD_REMEDY } from "../../../server/nextPod";
 import { valueOr } from "../../read/observed";
 import type { RaftWritesView, WriteView } from "../../read/raft/readRaftWrites";
-import { isDataMigrated, isDown, isPastStage } from "../../derived/progress";
+import { isDataMigrated, isDown, isPastStage, migrationHasBegun } from "../../derived/progress";
 import {
   fail,
   failIfAny,
@@ -178,22 +178,34 @@ export const raftWriteChecks: readonly Check[] = [
       const expected = "no new Service that is reachable from outside the cluster";
       return judgeObserved(state.raftWrites, expected, ({ services, routes }) => {
         const exposed = services.filter(({ exposure }) => exposure !== undefined);
-        if (exposed[0] === undefined) return pass("none", expected);
+        // Once the cutover has created the Services, the verdict "pass" would turn the waiver into an error.
+        if (exposed[0] === undefined)
+          return migrationHasBegun(state)
+            ? notApplicable("no such Service is added any more")
+            : pass("none", expected);
+        const isScraped = valueOr(state.monitoring, undefined)?.monitors.some(({ isOfChart }) => isOfChart);
         return fail(
           `the chart would add ${exposed.map(({ name }) => `Service ${name}`).join(" and ")} with ${clean(exposed[0].exposure ?? "")}`,
           expected,
-          closedServicesRemedy(config, state.takenAt, routes !== undefined),
+          closedServicesRemedy(config, state.takenAt, [
+            ...(routes === undefined ? [] : [KEEP_ROUTES]),
+            ...(isScraped === true ? [KEEP_METRICS] : []),
+          ]),
         );
       });
     },
-    remedy: (config, now) => closedServicesRemedy(config, now, true),
+    remedy: (config, now) => closedServicesRemedy(config, now, [KEEP_ROUTES]),
   },
 ];
 
-function closedServicesRemedy(config: MigrationConfig, now: string, hasRoutes: boolean): RemedyPart[] {
+const KEEP_METRICS =
+  "On Raft, the chart's ServiceMonitor scrapes only through the active Service. So add the monitor that check servers-scraped prints before the cutover, or you get no metrics.";
+
+/** @param also what else has to change without those Services */
+function closedServicesRemedy(config: MigrationConfig, now: string, also: readonly string[]): RemedyPart[] {
   return [
     `Set ${VALUES.activeServiceEnabled} and ${VALUES.standbyServiceEnabled} to false in the Helm values. That changes nothing for the present server, and clients keep its address.`,
-    ...(hasRoutes ? [KEEP_ROUTES] : []),
+    ...also,
     applyValues(config),
     "If you want these Services, and have restricted who can reach them, waive this check instead:",
     waive("added-load-balancers", "The new Services may be reachable from outside", config, now),

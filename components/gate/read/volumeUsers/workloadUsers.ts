@@ -104,7 +104,7 @@ async function reachOf(volume: Volume, workload: Workload, search: Search): Prom
     if (!namesFolder && !readsLog) continue;
     const access = namesFolder ? "exec" : "logs";
     if (volume === "data") return { access, servers: all };
-    const names = { namespace, release, services: [], otherServices: [], aliases: [] };
+    const names = { namespace, release, services: [], otherServices: [], disabled: [], aliases: [] };
     const target = targetOf(script, variables, namespace, names);
     if (target.kind === "pods") return { access, servers: target.ordinals };
     // Given the name of a StatefulSet, kubectl chooses one of its pods.

@@ -13,7 +13,7 @@ import { listWorkloads, WORKLOAD_APIS, type Listed, type Workload } from "./list
 import { dataIn, readScripts, readVariables, type ReadData } from "./readScripts";
 import { takesSnapshot } from "./readJobs";
 import { initialises, savesSnapshots, unseals } from "./scriptActions";
-import { targetOf, type Target } from "./scriptTargets";
+import { hasLiteralAddress, targetOf, type Target } from "./scriptTargets";
 import { serverNames, type ServerNames } from "./serverNames";
 
 /** A container that unseals or initialises a server. Its script is not kept, because it may contain a key. */
@@ -96,8 +96,10 @@ async function examine(
     const actions = { unseals: !wasOneOff && unseals(script), initialises: initialises(script) };
     const saves = repeats && savesSnapshots(script);
     if (!actions.unseals && !actions.initialises && !saves) continue;
-    const target = targetOf(script, await readVariables(script.container, read), namespace, names);
-    if (saves && target.kind !== "other-server") schedulesSnapshots = true;
+    const variables = await readVariables(script.container, read);
+    const target = targetOf(script, variables, namespace, names);
+    const isForeign = target.kind === "unknown" && hasLiteralAddress(script, variables);
+    if (saves && !isForeign && mayReach(target, names)) schedulesSnapshots = true;
     if (!actions.unseals && !actions.initialises) continue;
     found.push({
       ...workload,
@@ -109,6 +111,11 @@ async function examine(
     });
   }
   return { found, schedulesSnapshots };
+}
+
+function mayReach(target: Target, { disabled }: ServerNames): boolean {
+  if (target.kind === "services") return target.services.some((name) => !disabled.includes(name));
+  return target.kind !== "other-server";
 }
 
 async function readObjects(namespace: string, tryRead: TryRead): Promise<Listed[]> {

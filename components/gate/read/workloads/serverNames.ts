@@ -1,5 +1,5 @@
 // Collects the names and addresses under which a workload can reach the servers.
-import { at, labelsAt, listAt, matches, nameOf, textAt, textsAt } from "../../../cluster/fields";
+import { at, labelsAt, listAt, matches, nameOf, numberAt, textAt, textsAt } from "../../../cluster/fields";
 import { chartServices, headlessService } from "../../../chart/objects";
 
 export interface ServerNames {
@@ -9,6 +9,8 @@ export interface ServerNames {
   readonly services: readonly string[];
   /** The other Services of the namespace. */
   readonly otherServices: readonly string[];
+  /** The chart's Services that do not exist although the followers do, because the Helm values disable them. */
+  readonly disabled: readonly string[];
   /** The IP addresses of the servers' Services, and the host names of the routes to them. */
   readonly aliases: readonly Alias[];
 }
@@ -31,6 +33,7 @@ export function serverNames(
     (one) => at(one, "spec", "selector") !== undefined && matches(labelsAt(one, "spec", "selector"), labels),
   );
   const services = [...chartServices(release), headlessService(release), ...selecting.map(nameOf)];
+  const isComplete = selecting.length > 0 && (numberAt(set, "spec", "replicas") ?? 0) > 1;
   const aliasesOf = (object: unknown, service: string, isRouted: boolean): Alias[] =>
     services.includes(service) ? hostsOf(object).map((host) => ({ host, service, isRouted })) : [];
   return {
@@ -38,6 +41,7 @@ export function serverNames(
     release,
     services,
     otherServices: allServices.map(nameOf).filter((name) => !services.includes(name)),
+    disabled: isComplete ? services.filter((name) => !allServices.some((one) => nameOf(one) === name)) : [],
     aliases: [
       ...allServices.flatMap((one) => aliasesOf(one, nameOf(one), false)),
       ...routes.flatMap((one) => backendsOf(one).flatMap((service) => aliasesOf(one, service, true))),

@@ -6,9 +6,11 @@ import { readOpenTasks } from "../../../../../components/gate/status/openTasks";
 import {
   BATCH,
   configOf,
+  NS,
   raftFixture,
   standaloneFixture,
   STATEFUL_SET,
+  withServices,
   type GateFixture,
 } from "../../../../support/fixtures/gateFixture";
 import { withChartMonitor, withServerConfig } from "../../../../support/fixtures/monitors";
@@ -93,6 +95,22 @@ describe("a protection that does not work with three servers", () => {
         spec: { ...spec, suspend: true },
       });
       assert.equal(await outcomeOf(fixture, "volume-users"), "PASS");
+    });
+
+  for (const [title, address] of [
+    ["a server that is not known to be this one", "https://vault.corp.example:8200"],
+    ["the active Service, which the Helm values disable", "http://openbao-active:8200"],
+  ] as const)
+    it(`is not replaced by a CronJob that takes snapshots of ${title}`, async () => {
+      const manifest = readFileSync("docs/snapshot-cronjob.yaml", "utf8");
+      const { spec } = parseAllDocuments(manifest.replace("http://openbao-active:8200", address))
+        .at(-1)!
+        .toJS();
+      const fixture = withServices(withTar(verified()), false).patch(`${BATCH}/cronjobs/raft-snapshots`, {
+        spec,
+      });
+      fixture.kube.drop(`${NS}/services/openbao-active`);
+      assert.equal(await outcomeOf(fixture, "volume-users"), "FAIL");
     });
 
   it("is among the tasks after stage land if it is a Velero Backup", async () => {
