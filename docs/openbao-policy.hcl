@@ -149,3 +149,8 @@ path "transit/datakey/wrapped/*" {
 path "transit/decrypt/*" {
   capabilities = ["update"]
 }
+
+# One for each mount of type transit, if a server runs on Raft with the cache. It stores a key that may be only in memory.
+path "transit/keys/+/soft-delete-restore" {
+  capabilities = ["update"]
+}

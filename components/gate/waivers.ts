@@ -3,6 +3,7 @@ import { docsPath, removeConfig, setConfig } from "../config/commands";
 import { configKey, type MigrationConfig } from "../config/configSchema";
 import { UNREADABLE_WAIVER } from "../config/readableConfig";
 import { commandsOf, partsOf, type Remedy, type RemedyPart } from "../config/remedy";
+import { TRANSIT_CACHE_CHECK } from "../run/stepInput";
 import type { Check, Row, Waiver } from "./checks/check";
 
 /**
@@ -38,6 +39,11 @@ const RETIRED_CHECKS: readonly string[] = [
 /** The lifetime, in days, of a waiver that a remedy suggests. */
 const OFFERED_DAYS = 30;
 
+/** Any request can create a transit key that is only in memory, so the user's word that all are stored holds only briefly. */
+function offeredExpiry(check: string, now: string): string {
+  return dayAfter(now, check === TRANSIT_CACHE_CHECK ? 1 : OFFERED_DAYS);
+}
+
 /**
  * Returns the command that waives one or more checks. The command replaces a check's expired waiver, or
  * appends a new waiver to the list.
@@ -62,9 +68,8 @@ export function waiverValues(
   const ids = [checks].flat();
   const listed = waivers.map(({ check }) => check);
   const list = [...listed, ...ids.filter((id) => !listed.includes(id))];
-  const expires = dayAfter(now, OFFERED_DAYS);
   const values = ids.flatMap((check) =>
-    Object.entries({ check, reason, expires }).map(([key, value]) => [
+    Object.entries({ check, reason, expires: offeredExpiry(check, now) }).map(([key, value]) => [
       `waivers[${list.indexOf(check)}].${key}`,
       value,
     ]),
@@ -116,8 +121,8 @@ export function waiverFindings(
     // A rehearsal has production's waivers, but not each of its hazards.
     if (row?.outcome === "PASS") return rehearsal.throwAway;
     // A waiver that has done its job may expire.
-    const isOver = row?.outcome === "DONE" || (row?.outcome === "WARN" && row.check.severity === "block");
-    return isOver && hasExpired(waiver, now);
+    const notStopping = row?.check.severity === "block" ? ["NONE", "WARN"] : [];
+    return row !== undefined && ["DONE", ...notStopping].includes(row.outcome) && hasExpired(waiver, now);
   };
   const findings = waivers.flatMap((waiver, index) => {
     if (waiver === UNREADABLE_WAIVER || RETIRED_CHECKS.includes(waiver.check) || isIdle(waiver)) return [];
@@ -149,7 +154,7 @@ function waiverProblem(
     return {
       found: `${found}, expired ${waiver.expires}`,
       expected: "a date that has not passed",
-      fix: [...remove, "Or renew it:", expire(dayAfter(now, OFFERED_DAYS))],
+      fix: [...remove, "Or renew it:", expire(offeredExpiry(waiver.check, now))],
     };
   }
   const latest = dayAfter(now, MAX_WAIVER_DAYS);

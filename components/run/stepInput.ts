@@ -123,8 +123,9 @@ const COMMON = {
     ({ unseal, backup }) => (unseal === "people" && backup?.snapshotFile !== undefined) || undefined,
   ),
 
-  // Every function that stops a server or changes the leader reads this.
+  // Every function that stops a server or changes the leader reads these.
   transitCacheWaived: waived(TRANSIT_CACHE_CHECK),
+  unusedKvWaived: waived(UNUSED_KV_CHECK),
 
   // The time limits, and the settings of the Jobs.
   unsealTimeoutSeconds: field(
@@ -168,7 +169,6 @@ const DECLARABLE = {
   ownFilesWaived: waived(OWN_FILES_CHECK),
   reviewerTokenWaived: waived(REVIEWER_TOKEN_CHECK),
   wayBackWaived: waived(WAY_BACK_CHECK),
-  unusedKvWaived: waived(UNUSED_KV_CHECK),
   discardEdits: field(texts, (config) => config.discardEdits),
   git: field(gitSchema.optional(), (config) => config.git),
   valuesFile: field(text, (config) => config.valuesFile),

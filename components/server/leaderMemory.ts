@@ -11,7 +11,7 @@ import {
 } from "../openbao/differences/unstoredKeys";
 import { isLeader, sealStatus } from "../openbao/openBaoStatus";
 import { Refused, type StepContext } from "../run/step";
-import { TRANSIT_CACHE_CHECK } from "../run/stepInput";
+import { TRANSIT_CACHE_CHECK, UNUSED_KV_CHECK } from "../run/stepInput";
 
 const STORE_AND_WAIVE = [
   ...STORE_KEYS_FIRST,
@@ -41,18 +41,17 @@ async function leadsRaft(ctx: StepContext, pod: string): Promise<boolean> {
 
 async function protectTransitKeys(ctx: StepContext, leader: string): Promise<void> {
   const { transitCacheWaived: isWaived = false, podTimeoutSeconds, step } = ctx.input;
+  // A leader that fails requests may be the very reason for a rollback.
+  const mayGoOn = async (): Promise<boolean> =>
+    step.startsWith("rollback-") || !(await leadsRaft(ctx, leader));
+  const warn = (message: string): void =>
+    ctx.log(`Warning: the program could not store the transit keys of ${leader}, if any: ${message}`);
   let mounts: readonly string[];
   try {
     mounts = await findCachingMounts(ctx.bao(leader), await ctx.token(), podTimeoutSeconds);
-    // The waiver may be days old.
-    if (isWaived) return await storeListedKeys(ctx.bao(leader), await ctx.token(), mounts, podTimeoutSeconds);
   } catch (error) {
     const { message } = error as Error;
-    // A leader that fails requests may be the very reason for a rollback.
-    if (isWaived || step.startsWith("rollback-") || !(await leadsRaft(ctx, leader)))
-      return ctx.log(
-        `Warning: the program could not store the transit keys of ${leader}, if any: ${message}`,
-      );
+    if (isWaived || (await mayGoOn())) return warn(message);
     throw new Refused(
       `${leader} was left as the leader, because it is not known whether it caches transit keys: ${message}`,
       "F118",
@@ -61,10 +60,20 @@ async function protectTransitKeys(ctx: StepContext, leader: string): Promise<voi
   }
   if (mounts.length === 0) return;
   const why = `${describeCachedKeys(sampleOf(mounts))}. ${leader} was left as the leader`;
-  throw new Refused(why, "F118", STORE_AND_WAIVE);
+  if (!isWaived) throw new Refused(why, "F118", STORE_AND_WAIVE);
+  // A rotation may have failed since the user has stored the keys.
+  const [failure] = await storeListedKeys(ctx.bao(leader), await ctx.token(), mounts, podTimeoutSeconds);
+  if (failure === undefined) return;
+  if (await mayGoOn()) return warn(failure);
+  throw new Refused(
+    `${why}, because a key could not be stored: ${failure}`,
+    "F118",
+    `For each of these mounts, give the token the rule for soft-delete-restore in ${docsPath("openbao-policy.hcl")}. Then run the command again.`,
+  );
 }
 
 async function refuseUnstoredSalts(ctx: StepContext, leader: string): Promise<void> {
+  if (ctx.input.unusedKvWaived === true) return;
   let mounts: readonly string[];
   try {
     mounts = await findUnsaltedMounts(ctx.bao(leader), await ctx.token(), ctx.input.podTimeoutSeconds);
@@ -76,6 +85,6 @@ async function refuseUnstoredSalts(ctx: StepContext, leader: string): Promise<vo
     throw new Refused(
       `no other leader could read the secrets of ${describeMounts(sampleOf(mounts))}, because the very first write there has failed. ${leader} was left as the leader`,
       "F118",
-      `Do not restart ${leader}. Copy the secrets to a new mount, and disable the old one, as "Rescue a KV v2 mount" in ${docsPath(DIFFERENCES_PAGE)} shows.`,
+      `Do not restart ${leader}. Copy the secrets to a new mount, and disable the old one, as "Rescue a KV v2 mount" in ${docsPath(DIFFERENCES_PAGE)} shows. If this leader cannot read them either, an earlier one has lost them. Then disable the mount, or waive the check ${UNUSED_KV_CHECK}.`,
     );
 }

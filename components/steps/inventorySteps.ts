@@ -51,10 +51,10 @@ export function inventoryStep(
   id: InventoryStep,
   label: string,
   of: "source" | "moved" = "source",
-): Step<InventoryStep, ["strict", "unusedKvWaived"]> {
+): Step<InventoryStep, ["strict"]> {
   return {
     id,
-    reads: ["strict", "unusedKvWaived"],
+    reads: ["strict"],
 
     async observe(ctx): Promise<Observation<InventoryStep>> {
       const done = await ctx.journal.done(id);

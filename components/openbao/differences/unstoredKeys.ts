@@ -44,24 +44,25 @@ export async function findCachingMounts(
 
 /**
  * Stores each key that the mounts list, with the versions that a failed rotation has left only in memory.
- * A mount in which the token may not do that is left out.
- * @throws Error at the first key that cannot be read or stored
+ * @returns why keys could not be read or stored. A failure does not keep the other keys from being stored.
  */
 export async function storeListedKeys(
   bao: OpenBao,
   token: Credential,
   mounts: readonly string[],
   seconds: number,
-): Promise<void> {
+): Promise<string[]> {
   const reader = new InventoryReader(bao, token, seconds);
+  const failures: string[] = [];
+  const note = (error: unknown): undefined => void failures.push((error as Error).message);
+  const store = async (key: string): Promise<void> => {
+    // The request would bring a soft-deleted key back.
+    if (booleanAt((await reader.read("", key)).data, "soft_deleted") !== false) return;
+    const reply = await bao.request("POST", `/v1/${encodePath(key)}/${STORE_KEY}`, { token });
+    if (reply.status !== 200 && reply.status !== 204) throw unexpected(bao, "storing a transit key", reply);
+  };
   for (const mount of mounts)
-    for (const name of (await reader.list("", `${mount}keys`)).keys) {
-      const key = `${mount}keys/${name}`;
-      // The request would bring a soft-deleted key back.
-      if (booleanAt((await reader.read("", key)).data, "soft_deleted") !== false) continue;
-      const reply = await bao.request("POST", `/v1/${encodePath(key)}/${STORE_KEY}`, { token });
-      // The documented policy does not allow this request.
-      if (reply.status === 403) break;
-      if (reply.status !== 200 && reply.status !== 204) throw unexpected(bao, "storing a transit key", reply);
-    }
+    for (const name of (await reader.list("", `${mount}keys`).catch(note))?.keys ?? [])
+      await store(`${mount}keys/${name}`).catch(note);
+  return failures;
 }

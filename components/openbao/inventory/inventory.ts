@@ -79,8 +79,8 @@ function valuesToRead({ namesOnly, addedByName, sample, before }: InventoryOptio
   if (namesOnly === true) return "none";
   if ((addedByName !== true && sample === undefined) || before === undefined) return "all";
   const secrets = before.entries.filter(isSecret);
-  const names =
-    sample ?? new Set(secrets.filter(({ digests }) => digests.length > 0).map(({ name }) => name));
+  const wasRead = secrets.filter(({ digests, version }) => digests.length > 0 || version !== undefined);
+  const names = sample ?? new Set(wasRead.map(({ name }) => name));
   return { names, areFew: 2 * names.size < secrets.length };
 }
 

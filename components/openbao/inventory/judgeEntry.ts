@@ -7,17 +7,22 @@ export interface Judgement {
 
 type Digests = ReadonlyMap<string, string>;
 
+const FAILED_PROBE: Judgement = {
+  outcome: "regressed",
+  why: "an old ciphertext no longer decrypts to the same plaintext",
+};
+
 /**
  * Compares the two records of an entry that exists in both inventories. A change that no client can have
  * made, such as a lower version number, has the outcome "regressed".
  * @param inUse true if clients may have deleted a secret and created it again, which restarts its version numbers
  */
 export function judgeEntry(before: InventoryEntry, after: InventoryEntry, inUse = false): Judgement {
-  if (before.digests.length === 0) return { outcome: "equal", why: "only its name was read before" };
+  const mayBeRecreated =
+    inUse && before.kind === "kv2" && (before.created === undefined || before.created !== after.created);
+  if (before.digests.length === 0) return judgeWithoutDigests(before, after, mayBeRecreated);
   if (after.digests.length === 0) return { outcome: "notCompared", why: "only its name was read after" };
-  if (before.probe?.ciphertext === after.probe?.ciphertext && before.probe?.digest !== after.probe?.digest) {
-    return { outcome: "regressed", why: "an old ciphertext no longer decrypts to the same plaintext" };
-  }
+  if (failsProbe(before, after)) return FAILED_PROBE;
   const [old, now] = [digestsByLabel(before.digests), digestsByLabel(after.digests)];
   const unreadable = [...now].filter(([, digest]) => digest === "u").map(([label]) => label);
   if (unreadable.some((label) => old.get(label) !== "u")) {
@@ -34,9 +39,7 @@ export function judgeEntry(before: InventoryEntry, after: InventoryEntry, inUse 
   const mayHideOldest =
     before.kind === "transit-key" && old.get("c") !== now.get("c") && versionNumbers(now).length > 0;
   const versions = judgeVersions(before.version ?? 0, after.version ?? 0, old, now, mayHideOldest);
-  const mayBeRecreated =
-    before.kind === "kv2" && (before.created === undefined || before.created !== after.created);
-  if (inUse && mayBeRecreated && versions.outcome === "regressed") return { ...versions, outcome: "changed" };
+  if (mayBeRecreated && versions.outcome === "regressed") return { ...versions, outcome: "changed" };
   if (versions.outcome !== "equal" && versions.outcome !== "newer") return versions;
   if (old.get("i") !== now.get("i")) {
     return {
@@ -49,6 +52,22 @@ export function judgeEntry(before: InventoryEntry, after: InventoryEntry, inUse 
   }
   if (unreadable.length > 0) return { outcome: "notCompared", why: "a version is unreadable on both sides" };
   return versions;
+}
+
+function failsProbe({ probe: before }: InventoryEntry, { probe: after }: InventoryEntry): boolean {
+  return before?.ciphertext === after?.ciphertext && before?.digest !== after?.digest;
+}
+
+/** An entry whose digests are locked still has its version and its test ciphertext. One that was only listed has neither. */
+function judgeWithoutDigests(
+  before: InventoryEntry,
+  after: InventoryEntry,
+  mayBeRecreated: boolean,
+): Judgement {
+  if (failsProbe(before, after)) return FAILED_PROBE;
+  const versions = judgeVersions(before.version ?? 0, after.version ?? Infinity, new Map(), new Map(), false);
+  if (versions.outcome !== "regressed") return { outcome: "equal", why: "only its name was read before" };
+  return mayBeRecreated ? { ...versions, outcome: "changed" } : versions;
 }
 
 /**

@@ -24,7 +24,7 @@ declare module "../../cluster/stepFacts" {
   }
 }
 
-const READS = ["strict", "unusedKvWaived", "reviewerTokenWaived"] as const;
+const READS = ["strict", "reviewerTokenWaived"] as const;
 const COMMAND_TIMEOUT_MS = 30_000;
 
 const inventory = inventoryStep("inventory-cutover", "cutover");

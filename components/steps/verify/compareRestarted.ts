@@ -22,7 +22,7 @@ declare module "../../cluster/stepFacts" {
 
 const comparison = compareStep("compare-restarted");
 
-const READS = [...comparison.reads, "unusedKvWaived"] as const;
+const READS = comparison.reads;
 
 export const compareRestarted = onlyBeforeLanding<
   Step<"compare-restarted", typeof READS, Facts<"compare-restarted">>
@@ -31,8 +31,9 @@ export const compareRestarted = onlyBeforeLanding<
   reads: READS,
   async act(ctx): Promise<Facts<"compare-restarted">> {
     await repeatFailover(ctx);
-    // The cutover's write has stored no salt in a mount whose first write had already failed on a single Raft node.
-    if (ctx.input.method.keepsStore) await makeFirstWrites(ctx, await requireLeader(ctx));
+    // The cutover's write has stored no salt in a mount whose first write had already failed on a single Raft node,
+    // and the cutover of release 1.5 made none.
+    await makeFirstWrites(ctx, await requireLeader(ctx));
     return comparison.act(ctx);
   },
 });

@@ -70,6 +70,20 @@ describe("a Raft leader that caches transit keys (F118)", () => {
     assert.deepEqual(cluster.events, ["/v1/crypto/keys/cards/soft-delete-restore", "delete 0"]);
   });
 
+  it("stores the other keys and stays the leader if one key cannot be stored, except in a rollback", async () => {
+    const cluster = caching({
+      "LIST /v1/crypto/keys": { keys: ["closed", "cards"] },
+      "GET /v1/crypto/keys/closed": { soft_deleted: false },
+      "GET /v1/crypto/keys/cards": { soft_deleted: false },
+      "POST /v1/crypto/keys/cards/soft-delete-restore": {},
+    });
+    const waived = { transitCacheWaived: true };
+    await refuses(act(cluster, replace(0), waived, /closed\/soft/), "F118", /could not be stored/);
+    assert.equal(cluster.events.at(-1), "/v1/crypto/keys/cards/soft-delete-restore");
+    await act(cluster, replace(0), { ...waived, step: "rollback-stop" }, /closed\/soft/);
+    assert.equal(cluster.events.at(-1), "delete 0");
+  });
+
   it("is left alone if it does not list its mounts, except by a rollback", async () => {
     const cluster = caching();
     await refuses(act(cluster, replace(0), {}, /sys\/mounts/), "F118", /not known whether/);

@@ -61,7 +61,7 @@ const CHANGES: Record<keyof MigrationConfig, [value: unknown, field: InputField 
     [waiver("reviewer-token"), "reviewerTokenWaived"],
     [waiver("rollback-version"), "wayBackWaived"],
     [waiver("transit-cache"), "all"],
-    [waiver("unused-kv"), "unusedKvWaived"],
+    [waiver("unused-kv"), "all"],
     [waiver("reclaim-policy"), "none"],
   ],
   trial: [[{ containers: [] }, "trial"]],

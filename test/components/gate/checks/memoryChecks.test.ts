@@ -15,6 +15,15 @@ describe("the check transit-cache (F118)", () => {
     assert.equal(await outcomeOf(soleRaftFixture(), { ...source, stage: "cutover" }), "FAIL");
   });
 
+  it("offers a waiver for one day, because clients can create another unstored key at any time", async () => {
+    const { rows, takenAt } = (
+      await withTransitMount(raftFixture()).gate(configOf({ rollback: "keep-writes" }))
+    ).report;
+    const tomorrow = new Date(Date.parse(takenAt) + 86_400_000).toISOString().slice(0, 10);
+    const { remedy } = rows.find(({ check }) => check.id === "transit-cache")!;
+    assert.ok(JSON.stringify(remedy).includes(`"waivers[0].expires":"${tomorrow}"`));
+  });
+
   it("refuses a rollback that keeps the writes, but only while a leader serves", async () => {
     assert.equal(await outcomeOf(raftFixture(), { rollback: "keep-writes" }), "FAIL");
     const down = raftFixture();

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { judgeEntry } from "../../../../components/openbao/inventory/judgeEntry";
 import { gunzipSync } from "node:zlib";
 import type { SecretObject } from "../../../../components/cluster/ownSecret";
 import { takeInventory } from "../../../../components/openbao/inventory/inventory";
@@ -90,6 +91,21 @@ describe("the digests of a stored inventory", () => {
     await correctEarlierSecrets(ctx);
     assert.deepEqual(await visible(), []);
     assert.deepEqual(await loadInventory(ctx, "cutover"), inventory);
+  });
+
+  it("are not needed to find a secret with an older version, or a transit key that no longer decrypts", () => {
+    const entry = { id: "a", mount: "m/", name: "m/a", created: "2027-01-01T00:00:00Z", digests: [] };
+    const secret = { ...entry, kind: "kv2", version: 5 } as const;
+    const key = { ...entry, kind: "transit-key", probe: { ciphertext: "c", digest: "d" } } as const;
+    assert.deepEqual(
+      [
+        judgeEntry(secret, { ...secret, version: 1, digests: ["1:l:x"] }, true),
+        judgeEntry(secret, { ...secret, version: 1, created: "2027-01-02T00:00:00Z" }, true),
+        judgeEntry(secret, { ...secret, version: 6 }),
+        judgeEntry(key, { ...key, probe: { ciphertext: "c", digest: "u" } }),
+      ].map(({ outcome }) => outcome),
+      ["regressed", "changed", "equal", "regressed"],
+    );
   });
 
   it("let a takeover with another token compare the names, and say why it compares no values", async () => {
