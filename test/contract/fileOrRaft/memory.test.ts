@@ -93,8 +93,7 @@ describe("the protection of what a Raft leader has only in memory, with the real
       );
     const before = await readKeys();
     const mounts = await findCachingMounts(one.leader.bao, token, SECONDS);
-    await assert.doesNotReject(storeListedKeys(one.leader.bao, token, mounts, SECONDS));
-    await storeListedKeys(one.leader.bao, await createToken("root"), mounts, SECONDS);
+    assert.deepEqual(await storeListedKeys(one.leader.bao, token, mounts, SECONDS), []);
     await one.changeLeader();
     assert.equal(await canDecrypt(one.api, encrypted), true);
     assert.deepEqual(await readKeys(), before);
