@@ -81,7 +81,7 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
   {
     name: "file-or-raft",
     from: "--long",
-    command: mocha("test/contract/fileOrRaft/@(differences|survey).test.ts", ...IN_MEMORY),
+    command: mocha("test/contract/fileOrRaft/@(differences|memory|survey).test.ts", ...IN_MEMORY),
   },
   { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
   {
