@@ -55,7 +55,7 @@ spec:
                   bao token renew > /dev/null
                   bao operator raft snapshot save /snapshots/partial
                   mv /snapshots/partial "/snapshots/$(date -u +%Y%m%dT%H%M%SZ).snap"
-                  find /snapshots -maxdepth 1 -name '*.snap' -mtime +14 -delete
+                  find /snapshots -maxdepth 1 -name '*.snap' -mtime +14 -exec rm {} +
                   ls -l /snapshots
               securityContext:
                 allowPrivilegeEscalation: false
