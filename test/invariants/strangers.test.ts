@@ -257,6 +257,11 @@ describe("to keep keys and tokens from reaching the wrong cluster or pod,", () =
   it("the command restart refuses while a stray pod has the servers' labels, and restarts only the servers once it has lost them", async () => {
     const { kube } = cluster.setSealed(2, false).apply("2.4.0").fixture;
     tested(UNSEAL_KEY);
+    for (const n of [0, 1, 2])
+      cluster.server(n).data = {
+        ...cluster.server(n).data,
+        "GET /v1/sys/config/state/sanitized": { disable_cache: true },
+      };
     kube.put(`${NS}/pods/debug-copy`, kube.peek(podPath(1))!);
     kube.patch(`${NS}/pods/debug-copy`, { metadata: { name: "debug-copy", ownerReferences: null } });
     const refused = await run(COMMANDS.restart);
