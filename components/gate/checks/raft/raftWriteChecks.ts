@@ -25,6 +25,8 @@ import { isServerExposed } from "../../derived/exposedServer";
 import type { MigrationConfig } from "../../../config/configSchema";
 import type { RemedyPart } from "../../../config/remedy";
 
+const ADDED_CHECK = "added-load-balancers";
+
 const UNDECIDED =
   "The API server could not complete the dry run. If the finding names a webhook, repair that webhook, or exempt the object from it. Then run the preview again.";
 
@@ -164,7 +166,7 @@ export const raftWriteChecks: readonly Check[] = [
     remedy: `Allow this user to set the label ${ACTIVE_LABEL} on the server's pod.`,
   },
   {
-    id: "added-load-balancers",
+    id: ADDED_CHECK,
     stage: "cutover",
     hazard: {
       ids: ["F105"],
@@ -178,11 +180,10 @@ export const raftWriteChecks: readonly Check[] = [
       const expected = "no new Service that is reachable from outside the cluster";
       return judgeObserved(state.raftWrites, expected, ({ services, routes }) => {
         const exposed = services.filter(({ exposure }) => exposure !== undefined);
-        // Once the cutover has created the Services, the verdict "pass" would turn the waiver into an error.
+        // Once the cutover has created the Services, the verdict "pass" would turn their waiver into an error.
+        const isSpent = migrationHasBegun(state) && config.waivers.some(({ check }) => check === ADDED_CHECK);
         if (exposed[0] === undefined)
-          return migrationHasBegun(state)
-            ? notApplicable("no such Service is added any more")
-            : pass("none", expected);
+          return isSpent ? notApplicable("the Services exist") : pass("none", expected);
         const isScraped = valueOr(state.monitoring, undefined)?.monitors.some(({ isOfChart }) => isOfChart);
         return fail(
           `the chart would add ${exposed.map(({ name }) => `Service ${name}`).join(" and ")} with ${clean(exposed[0].exposure ?? "")}`,
@@ -208,7 +209,7 @@ function closedServicesRemedy(config: MigrationConfig, now: string, also: readon
     ...also,
     applyValues(config),
     "If you want these Services, and have restricted who can reach them, waive this check instead:",
-    waive("added-load-balancers", "The new Services may be reachable from outside", config, now),
+    waive(ADDED_CHECK, "The new Services may be reachable from outside", config, now),
   ];
 }
 
