@@ -25,7 +25,7 @@ describe("if the run that ends the outage has no valid token,", () => {
 
     // A rollback that discards the writes does not wait if its token is rejected. Another test covers that.
     for (const step of lack === "an expired token" ? [compareCutover] : [compareCutover, rollbackCompare])
-      it(`step ${step.id} waits if it has ${lack}, and later compares the content with another token and no unseal key`, async () => {
+      it(`step ${step.id} waits if it has ${lack}, and later compares the items with another token and no unseal key`, async () => {
         const { context } = await comparing();
         await context.journal.append({ step: "inventory-cutover", beat: "done", observed: {} });
         const bao = intercepted(context, ({ call }) =>
@@ -39,7 +39,8 @@ describe("if the run that ends the outage has no valid token,", () => {
         assert.equal(await context.journal.done(step.id), undefined);
         assert.equal(openRequest(await context.journal.entries())?.asked, "token");
         const { observed } = await run({ tokenFile: keyFileWith(OWN_TOKEN) });
-        assert.deepEqual([observed["sameDigest"], observed["decrypted"]], [true, 1]);
+        // The digests of the values open only with the first token.
+        assert.partialDeepStrictEqual(observed, { wasLocked: true, lost: 0, regressed: 0, decrypted: 1 });
       });
   }
 

@@ -117,7 +117,7 @@ export class SimulatedUser {
   }
 
   private rollbackMode(option: string | undefined): unknown {
-    if (option === "--discard-writes") return true;
+    if (option === "--discard-writes") return "discard-writes";
     return this.config["carry"] === "none" ? "one-node" : "keep-writes";
   }
 
