@@ -1,7 +1,7 @@
 # Saves a Raft snapshot every night, and keeps those of 14 days. Apply it after stage verify.
 #
 # In your copy of this file, replace openbao in BAO_ADDR with the name of your StatefulSet, and the image with your server's.
-# If you have disabled the active Service, leave out "-active": a standby redirects the request to the leader's pod.
+# If you have disabled the active Service, leave out "-active". With TLS, then also set BAO_TLS_SERVER_NAME.
 # With TLS, write https, and mount your CA for BAO_CACERT. Put the claim on other disks than those of the servers, or upload
 # the file. Then create the token, which each run renews, and test the CronJob once:
 #
@@ -53,7 +53,12 @@ spec:
                   BAO_TOKEN=$(cat /token/token)
                   export BAO_TOKEN
                   bao token renew > /dev/null
-                  bao operator raft snapshot save /snapshots/partial
+                  # The CLI cannot take a snapshot through a standby.
+                  case $BAO_ADDR in
+                    *-active[.:]*) LEADER_ADDR=$BAO_ADDR ;;
+                    *) LEADER_ADDR=$(bao read -field=leader_address sys/leader) ;;
+                  esac
+                  BAO_ADDR=$LEADER_ADDR bao operator raft snapshot save /snapshots/partial
                   mv /snapshots/partial "/snapshots/$(date -u +%Y%m%dT%H%M%SZ).snap"
                   find /snapshots -maxdepth 1 -name '*.snap' -mtime +14 -exec rm {} +
                   ls -l /snapshots

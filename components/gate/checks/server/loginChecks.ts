@@ -26,7 +26,9 @@ export const loginChecks: readonly Check[] = [
       if (state.method.makesNewKeys) return notApplicable("this migration method keeps no auth method");
       const mounts = valueOr(state.podTokenMounts, undefined);
       if (mounts === undefined)
-        return notApplicable("the mounts could not be read, but a step reads them again before it stops the server");
+        return notApplicable(
+          "the mounts could not be read, but a step reads them again before it stops the server",
+        );
       if (mounts.length === 0) return pass("none", expected);
       const account = valueOr(state.policySubjects, undefined)?.servers[0]?.serviceAccount ?? config.release;
       return fail(describePodTokens(mounts), expected, [

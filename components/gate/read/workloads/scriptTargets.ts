@@ -59,7 +59,7 @@ export function targetOf(
 
 /** Returns true if the script spells out the address of an OpenBao, instead of taking it from where this search cannot look. */
 export function hasLiteralAddress(script: Script, variables: ReadonlyMap<string, string>): boolean {
-  return /(?:\b(?:BAO|VAULT)_ADDR=|\s--?address[= ])["']?https?:\/\/\w/.test(expand(script, variables));
+  return /(?:_ADDR=|\s--?address[= ])["']?https?:\/\/\w/.test(expand(script, variables));
 }
 
 /** Returns the script with the values of its variables, after the settings that it uses without naming them. */
