@@ -150,7 +150,17 @@ path "transit/decrypt/*" {
   capabilities = ["update"]
 }
 
-# One for each mount of type transit, if a server runs on Raft with the cache. It stores a key that may be only in memory.
-path "transit/keys/+/soft-delete-restore" {
+# If a server runs on Raft with the cache, this request stores a transit key that may be only in its memory. It would also bring
+# back a soft-deleted key, which the program never does. These rules cover a mount whose path has up to four segments.
+path "+/keys/+/soft-delete-restore" {
+  capabilities = ["update"]
+}
+path "+/+/keys/+/soft-delete-restore" {
+  capabilities = ["update"]
+}
+path "+/+/+/keys/+/soft-delete-restore" {
+  capabilities = ["update"]
+}
+path "+/+/+/+/keys/+/soft-delete-restore" {
   capabilities = ["update"]
 }

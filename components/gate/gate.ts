@@ -5,6 +5,8 @@ import { type KubeReader, kubeReader } from "../cluster/kubeClient";
 import { grpcDebugWarning } from "../local/nodeEnvironment";
 import { outlastLease } from "./abandonedLease";
 import type { Row } from "./checks/check";
+import { endsOutage } from "./derived/progress";
+import { hasExpired } from "./waivers";
 import { withDefaultBackup } from "./derived/defaultBackup";
 import { evaluate, type Gate } from "./evaluate";
 import { valueOr } from "./read/observed";
@@ -57,7 +59,10 @@ export async function passGate(result: ConfigResult, access?: ClusterAccess): Pr
   if (kube === undefined) throw new Error("the gate passed without a cluster; this is a bug");
   // Each step reads the kubeconfig again, and must find the namespace that was approved here.
   const namespaceUid = valueOr(state.namespace, undefined)?.uid ?? config.namespaceUid;
-  return { ...gate, config: { ...config, namespaceUid }, kube, journal: valueOr(state.journal, []) };
+  // The checks tolerate an expired waiver that has done its job, but no step may act on it. A run that is urgent keeps it.
+  const isUrgent = config.rollback !== false || endsOutage(state, config);
+  const waivers = config.waivers.filter((waiver) => isUrgent || !hasExpired(waiver, state.takenAt));
+  return { ...gate, config: { ...config, namespaceUid, waivers }, kube, journal: valueOr(state.journal, []) };
 }
 
 /** Returns true if the server is unhealthy, or if a check could not read the data that it needs. */

@@ -65,11 +65,10 @@ async function protectTransitKeys(ctx: StepContext, leader: string): Promise<voi
   const [failure] = await storeListedKeys(ctx.bao(leader), await ctx.token(), mounts, podTimeoutSeconds);
   if (failure === undefined) return;
   if (await mayGoOn()) return warn(failure);
-  throw new Refused(
-    `${why}, because a key could not be stored: ${failure}`,
-    "F118",
-    `For each of these mounts, give the token the rule for soft-delete-restore in ${docsPath("openbao-policy.hcl")}. Then run the command again.`,
-  );
+  throw new Refused(`${why}, because a key could not be stored: ${failure}`, "F118", [
+    `If the status is 403, give the token the rules for soft-delete-restore in ${docsPath("openbao-policy.hcl")}. Then run the command again.`,
+    `If another error stays, the log of ${leader} names its cause. To give up what is not stored instead, turn the cache off in the server's config, and delete the pods yourself, one at a time.`,
+  ]);
 }
 
 async function refuseUnstoredSalts(ctx: StepContext, leader: string): Promise<void> {

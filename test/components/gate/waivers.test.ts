@@ -6,12 +6,15 @@ import {
   configOf,
   JOURNAL,
   journalOf,
+  NS,
   raftFixture,
   RELEASE,
   standaloneFixture,
   STATEFUL_SET,
   type GateFixture,
 } from "../../support/fixtures/gateFixture";
+import { previewProgram } from "../../support/program/previewError";
+import { REHEARSAL_LABEL } from "../../../components/run/evidence/rehearsalLabel";
 import { setConfig } from "../../../components/config/commands";
 
 async function gateOf(fixture: GateFixture, values: Record<string, unknown> = {}) {
@@ -96,6 +99,17 @@ describe("waivers", () => {
 
   it("may expire once their check's stage is done", async () =>
     assert.deepEqual((await gateOf(raftFixture(), waive("quota-room", "2026-11-23"))).report.config, []));
+
+  it("reach no step once they have expired", async () => {
+    const isPassedOn = async (expires: string) => {
+      const config = { stage: "network", rehearsal: { throwAway: true }, ...waive("unused-kv", expires) };
+      const fixture = standaloneFixture().patch(NS, { metadata: { labels: { [REHEARSAL_LABEL]: "true" } } });
+      const { resources, errors } = await previewProgram(config, fixture.access);
+      assert.deepEqual(errors, []);
+      return JSON.stringify(resources).includes("unusedKvWaived");
+    };
+    assert.deepEqual([await isPassedOn("2026-11-24"), await isPassedOn("2026-11-23")], [true, false]);
+  });
 
   it("may name a check that passes in a rehearsal, which gets production's waivers", async () => {
     const values = { ...waive("quota-room"), rehearsal: { throwAway: true } };

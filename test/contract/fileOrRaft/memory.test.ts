@@ -84,6 +84,8 @@ describe("the protection of what a Raft leader has only in memory, with the real
     await one.api.mount("transit", "transit");
     const encrypted = await encryptAfterLostRotation(one.api, "transit", "cards");
     await one.api.write("transit/keys/retired");
+    await one.api.write("team/sys/mounts/crypto/eu", { type: "transit" });
+    await one.api.write("team/crypto/eu/keys/inside");
     assert.equal(await one.api.status("DELETE", "transit/keys/retired/soft-delete"), 200);
     const readKeys = () =>
       Promise.all(
@@ -93,6 +95,7 @@ describe("the protection of what a Raft leader has only in memory, with the real
       );
     const before = await readKeys();
     const mounts = await findCachingMounts(one.leader.bao, token, SECONDS);
+    assert.deepEqual(mounts.toSorted(), ["team/crypto/eu/", "transit/"]);
     assert.deepEqual(await storeListedKeys(one.leader.bao, token, mounts, SECONDS), []);
     await one.changeLeader();
     assert.equal(await canDecrypt(one.api, encrypted), true);
