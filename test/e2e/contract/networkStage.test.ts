@@ -73,14 +73,18 @@ const CASES: Readonly<Record<string, Case>> = {
     step: /^done: 4 connections, 2 named, 2 api, 4 enforced$/,
   },
   first: {
-    title: "passes a policy for the first server alone, next to a policy that restricts only the probe pods",
+    title:
+      "reports a policy for the first server alone, and finds the ports open next to a policy that restricts only the probe pods",
     replicas: 3,
     policies: [
       { podSelector: OTHERS, ...DENY },
       egress(FIRST, dnsIn("kube-system"), API, { to: [{ podSelector: SERVERS }] }),
     ],
     ours: [],
-    gate: { "server-egress": /^NONE: stage network tests/, "policies-per-pod": /^PASS/ },
+    gate: {
+      "server-egress": /^NONE: stage network tests/,
+      "policies-per-pod": /^FAIL: .* restricts the egress of openbao-0, but not of openbao-1 and openbao-2$/,
+    },
     step: /^done: 4 connections, 2 named, 2 api, 2 enforced$/,
   },
   unenforced: {
