@@ -152,15 +152,20 @@ path "transit/decrypt/*" {
 
 # If a server runs on Raft with the cache, this request stores a transit key that may be only in its memory. It would also bring
 # back a soft-deleted key, which the program never does. These rules cover a mount whose path has up to four segments.
+# Keep allowed_parameters: "+" also matches sys/mounts and sys/policies/acl, which accept no write without other parameters.
 path "+/keys/+/soft-delete-restore" {
-  capabilities = ["update"]
+  capabilities = ["read", "update"]
+  allowed_parameters = { version = [] }
 }
 path "+/+/keys/+/soft-delete-restore" {
-  capabilities = ["update"]
+  capabilities = ["read", "update"]
+  allowed_parameters = { version = [] }
 }
 path "+/+/+/keys/+/soft-delete-restore" {
-  capabilities = ["update"]
+  capabilities = ["read", "update"]
+  allowed_parameters = { version = [] }
 }
 path "+/+/+/+/keys/+/soft-delete-restore" {
-  capabilities = ["update"]
+  capabilities = ["read", "update"]
+  allowed_parameters = { version = [] }
 }

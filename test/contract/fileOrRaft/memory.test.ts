@@ -80,6 +80,16 @@ describe("the protection of what a Raft leader has only in memory, with the real
     assert.deepEqual(await findUnsaltedMounts(one.leader.bao, token, SECONDS), ["late/", "team/late/"]);
   });
 
+  it("cannot enable a mount or write a policy at a path that looks like a transit key's", async () => {
+    for (const [folder, body] of [
+      ["sys/mounts", { type: "kv" }],
+      ["sys/policies/acl", { policy: 'path "a" { capabilities = ["read"] }' }],
+    ] as const) {
+      const path = `/v1/${folder}/keys/a/soft-delete-restore`;
+      assert.equal((await one.leader.bao.request("POST", path, { token, body })).status, 403, folder);
+    }
+  });
+
   it("stores a key version that a failed rotation has left in memory, and changes no key", async () => {
     await one.api.mount("transit", "transit");
     const encrypted = await encryptAfterLostRotation(one.api, "transit", "cards");
