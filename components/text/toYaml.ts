@@ -20,7 +20,8 @@ export function toYaml(
   visit(document, {
     Scalar(_, node) {
       if (typeof node.value !== "string") return;
-      if (node.value.search(UNESCAPED) >= 0) node.type = Scalar.QUOTE_DOUBLE;
+      // Go takes a tab at the start of a block string for its indentation.
+      if (node.value.search(UNESCAPED) >= 0 || /^\n*\t/.test(node.value)) node.type = Scalar.QUOTE_DOUBLE;
       else if (isAmbiguous(node.value)) node.type ??= Scalar.QUOTE_DOUBLE;
     },
   });

@@ -23,7 +23,7 @@ const NUMBER_LIKE = [1, 2, 3].reduce(
   SIGNS,
 );
 const VALUES = {
-  list: [...WORDS, " a", "a: b", "a\n off\n", ...new Set(NUMBER_LIKE)],
+  list: [...WORDS, " a", "a: b", "a\n off\n", "\ta\nb\n", "\n\ta\n", ...new Set(NUMBER_LIKE)],
   keys: Object.fromEntries(WORDS.map((one) => [one, one])),
 };
 
