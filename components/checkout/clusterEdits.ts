@@ -5,16 +5,11 @@ import { enablesRaft } from "../chart/modes";
 import { pathOf, VALUES } from "../chart/values";
 import { editedValues, wholePaths, wholeValueOf, type ValuesEdit } from "../openbao/config/hardenedValues";
 import { valueHasCredential } from "../openbao/config/literalCredentials";
+import type { ClusterVariables } from "../release/landing";
 import { valueDifferences } from "../release/values/valueDifferences";
 import { refusal } from "../run/landRefusal";
 import { clean } from "../text/text";
-import {
-  isSubstituted,
-  substituted,
-  type DescribedRelease,
-  type KnownVariables,
-  type ReleaseDocument,
-} from "./releaseDocument";
+import { isSubstituted, substituted, type DescribedRelease, type ReleaseDocument } from "./releaseDocument";
 import type { YamlPath } from "./yamlEdit";
 import { valueAt } from "./yamlFile";
 
@@ -28,7 +23,8 @@ export interface ValuesInGit {
   readonly edited: ReleaseDocument;
 }
 
-export interface ClusterValues extends DescribedRelease, Pick<KnownVariables, "substitutes"> {
+export interface ClusterValues
+  extends DescribedRelease, Pick<ClusterVariables, "substitutes" | "readsSecrets"> {
   /** The values with which this cluster renders the chart. @default the files are taken to show all of them */
   readonly clusterValues?: Values | undefined;
   /** The part of them that comes from the objects in `spec.valuesFrom`. @default none */
@@ -51,11 +47,11 @@ export function withClusterConfig(
   const edits = plan(git.values);
   // After a rollback, the clone may still be on the branch with the values for Raft.
   if (cluster === undefined || (enablesRaft(git.values) && !enablesRaft(cluster))) return edits;
-  if (CONFIGS.every((path) => agree(git.values, cluster, path))) return edits;
+  const differing = CONFIGS.find((path) => !agree(git.values, cluster, path));
+  if (differing === undefined) return edits;
   const wanted = editedValues(cluster, plan(cluster));
   if (agree(editedValues(git.values, edits), wanted, RAFT_CONFIG)) return edits;
-  const own = CONFIGS.find((path) => valueAt(git.edited.values, path));
-  if (own !== undefined) throw differenceRefusal(git, own);
+  if (CONFIGS.some((path) => valueAt(git.edited.values, path))) throw differenceRefusal(git, differing);
   const others = edits.filter(({ path }) => !isDeepStrictEqual(path, RAFT_CONFIG));
   return [...others, copyFromCluster(git, release, wanted, RAFT_CONFIG)];
 }
@@ -103,7 +99,7 @@ function agree(inGit: Values, cluster: Values, path: YamlPath): boolean {
 
 function copyFromCluster(
   { edited }: ValuesInGit,
-  { plainValues, substitutes }: ClusterValues,
+  { plainValues, substitutes, readsSecrets }: ClusterValues,
   wanted: Values,
   path: YamlPath,
 ): ValuesEdit {
@@ -116,6 +112,12 @@ function copyFromCluster(
       'Put the credential into a Secret that is passed to the pods. A server config can refer to it as "env://NAME" or "file:///PATH"',
     );
   const isLiteral = plainValues === true || substitutes === false || !isSubstituted(edited.object);
+  if (!isLiteral && readsSecrets === true)
+    throw refusal(
+      edited.location,
+      `the cluster has ${clean(path.join("."))} from another place than this file, and Flux may have put a Secret's variables into it, which must not get into Git`,
+      `Move that value into this file as it is written in Git, and merge that${path === RAFT_CONFIG ? `. Before the cutover, the value is ${VALUES.standaloneConfig}` : ""}`,
+    );
   return { path, value: isLiteral ? value : mapTexts(value, (text) => text.replaceAll("${", () => "$${")) };
 }
 

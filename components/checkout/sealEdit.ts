@@ -32,7 +32,7 @@ export function sealEdit(
     const path = [...valuesPrefix, ...edit.path];
     return "value" in edit
       ? yamlEdit(text, fileName, documentIndex, [{ path, value: edit.value }])
-      : yamlRemove(text, fileName, documentIndex, path, COMMENT_KEYWORD);
+      : yamlRemove(text, fileName, documentIndex, path, COMMENT_KEYWORD, true);
   }, source);
 }
 

@@ -8,6 +8,7 @@ import { endOf, lineEnd } from "./yamlLines";
  * Removes the list item or key at `path` from a YAML file, and parses the result to verify that nothing else
  * has changed. A comment directly above the entry is removed too if it contains the word `about`. Other
  * comments around the entry stay.
+ * @param mayEmpty true if the last item of a block-style list may be removed, which leaves `[]`
  * @throws LandRefusal with file and line if the entry cannot be removed safely.
  */
 export function yamlRemove(
@@ -16,12 +17,13 @@ export function yamlRemove(
   index: number,
   path: YamlPath,
   about?: string,
+  mayEmpty = false,
 ): string {
   const file = yamlFile(source, name);
   const [containerPath, key] = [path.slice(0, -1), path.at(-1)!];
   const nodes = [...path.keys(), path.length].map((depth) => unsharedNode(file, index, path.slice(0, depth)));
   const parent = nodes.at(-2);
-  const text =
+  let text =
     isSeq(parent) && parent.flow === true
       ? removeFlowItem(file.text, parent, key as number)
       : withoutLines(file.text, isMap(parent) ? keyNode(parent, key) : nodes.at(-1), nodes.at(-1), about);
@@ -32,6 +34,10 @@ export function yamlRemove(
       "this entry cannot be removed without also removing other text or a comment next to it",
       fix,
     );
+  }
+  if (mayEmpty && isSeq(parent) && parent.flow !== true && parent.items.length === 1) {
+    const colon = text.indexOf(":", endOf(keyNode(nodes.at(-3), path.at(-2)!)));
+    text = `${text.slice(0, colon + 1)} []${text.slice(colon + 1)}`;
   }
   const wanted = file.documents.map(plain);
   const container = valueAt(wanted[index], containerPath) as Record<string | number, unknown>;

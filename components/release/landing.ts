@@ -37,9 +37,9 @@ export interface Landing {
   readonly variables?: (ctx: StepContext<"git">, release: Release) => Promise<ClusterVariables>;
   /** Like `variables`, but tells only whether variables are substituted at all, and reads none of them. */
   readonly substitution?: (
-    ctx: StepContext,
+    ctx: { readonly kube: KubeReader },
     release: Release,
-  ) => Promise<Pick<ClusterVariables, "substitutes">>;
+  ) => Promise<Pick<ClusterVariables, "substitutes" | "readsSecrets">>;
   /**
    * Returns the reason why the release must stay paused because Git may still have the old Helm values, or
    * undefined if it may be resumed.
@@ -190,6 +190,8 @@ export interface ClusterVariables {
    * value. @default false
    */
   readonly secretVariables?: boolean;
+  /** True if the Kustomization is known to take variables from a Secret. The checks only assume `secretVariables`. @default false */
+  readonly readsSecrets?: boolean;
   /** False if Flux leaves `${...}` unchanged, because the Kustomization has no variables. @default true */
   readonly substitutes?: boolean;
 }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { filesToChange } from "../../components/checkout/changeSet";
@@ -119,6 +120,41 @@ describe("the commits for an overlay with an earlier patch", function () {
       await assert.rejects(land(planFor(onRaft)), message);
       assert.equal(git("branch", "--list", "openbao-raft"), "");
     });
+
+  it("copy no value from the cluster into which Flux may have put a Secret's variable", async () => {
+    const { checkout, planFor, before, onRaft } = overlay(sealed());
+    const readsSecrets = { readsSecrets: true };
+    await assert.rejects(
+      filesToChange(checkout, planFor(before, readsSecrets), "HEAD"),
+      /Secret's variables/,
+    );
+    await assert.rejects(land(planFor(onRaft, readsSecrets)), /Secret's variables/);
+  });
+
+  it("are possible with such variables once that value is in git.patch", async () => {
+    const { checkout, git, render, planFor, onRaft } = overlay(sealed());
+    writeFileSync(join(checkout, PATCH), stringify(helmRelease(sealed())));
+    git("add", ".");
+    git("commit", "-qm", "patch");
+    await land(planFor(onRaft, { readsSecrets: true }));
+    assert.match(render().server.ha.raft.config, /seal "static"/);
+  });
+
+  it("name the config that differs, and not an unused one for Raft", async () => {
+    const base = { ha: { raft: { config: 'storage "raft" {}\n' } } };
+    const { checkout, planFor, before } = overlay(sealed(), { base, patch: null });
+    await assert.rejects(
+      filesToChange(checkout, planFor(before), "HEAD"),
+      /standalone\.config in the cluster/,
+    );
+  });
+
+  it("leave an empty list in stage harden, if the old key was the only mount in a file without git.patch", async () => {
+    const { render, planFor, onRaft } = overlay({ logLevel: "info" }, { patch: null });
+    await land(planFor(onRaft));
+    await land(planFor(onRaft, { harden: HARDEN }));
+    assert.deepEqual(render().server.volumeMounts, []);
+  });
 
   for (const [title, server, base] of [
     ["adds a volume for TLS", WITH_TLS, SERVER],

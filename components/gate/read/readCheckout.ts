@@ -33,6 +33,8 @@ export interface LiveServer {
   /** The server's config as the chart has rendered it. */
   readonly config: string | undefined;
   readonly override?: ValuesOverride | undefined;
+  /** True if Flux may have substituted a Secret's variables into the values. */
+  readonly readsSecrets?: boolean;
 }
 
 /** The state of the Git checkout to which the migration's changes are committed (in stage land). */
@@ -141,7 +143,11 @@ async function whyLandWouldRefuse(plan: LandPlan, live: LiveServer): Promise<str
   try {
     // `secretVariables` is true because the cluster may define Flux variables that are not visible in the
     // checkout.
-    await filesToChange(plan.checkout, { ...plan, runningConfig, override, secretVariables: true }, "HEAD");
+    await filesToChange(
+      plan.checkout,
+      { ...plan, runningConfig, override, secretVariables: true, readsSecrets: live.readsSecrets },
+      "HEAD",
+    );
     await refuseHidden(plan.checkout, plan);
     return undefined;
   } catch (error) {

@@ -82,6 +82,7 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
         values: await values,
         referred: valueOr(seen, undefined)?.merged?.referred,
         config: textAt(valueOr(map, undefined), "data", CONFIG_KEY),
+        readsSecrets: await mayReadSecrets(reader, valueOr(seen, undefined)),
       }),
     ),
     sharing: readSharing(reader, values),
@@ -93,6 +94,14 @@ export function readRelatedObjects(reader: Reader, { releaseObject, secretObject
     keyCopies: secretObject.then((secret) => (secret.known ? readCopies(reader, secret.value) : secret)),
     velero: reader.read("Velero's Backups", (kube) => readVelero(kube, reader.config, parts.keySecret)),
   };
+}
+
+/** Returns true if variables from a Secret may have been substituted into the release's values. */
+async function mayReadSecrets(reader: Reader, release: Release | undefined): Promise<boolean> {
+  const substitution = deliveryOf(reader.config).landing?.substitution;
+  if (reader.config.git === undefined || release === undefined || substitution === undefined) return false;
+  const seen = await reader.read("the release's Kustomization", (kube) => substitution({ kube }, release));
+  return !seen.known || seen.value.readsSecrets === true;
 }
 
 async function readGit(reader: Reader, server: LiveServer): Promise<Observed<CheckoutView | undefined>> {

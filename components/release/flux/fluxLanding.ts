@@ -7,7 +7,7 @@ import type { AppliedRelease, Comparison, Drift, Landing } from "../landing";
 import type { Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { valueDifferences } from "../values/valueDifferences";
-import { appliedRevision, substitutes, type Kustomization } from "./fluxObjects";
+import { appliedRevision, readsSecrets, substitutes, type Kustomization } from "./fluxObjects";
 import { namespaceOf, ownerPath, APPLIER_LABELS, applierOf, isAppliedByResourceSet } from "./fluxOwner";
 import { commitOf, findSource, sourceOf } from "./fluxSources";
 import { helmReleaseIn, requireHelmRelease } from "./helmRelease";
@@ -59,7 +59,7 @@ export const fluxLanding: Landing = {
   async substitution(ctx, release) {
     const path = ownerPath(helmReleaseIn(release));
     const owner = path === undefined ? undefined : await ctx.kube.find<Kustomization>(path);
-    return owner === undefined ? {} : { substitutes: substitutes(owner) };
+    return owner === undefined ? {} : { substitutes: substitutes(owner), readsSecrets: readsSecrets(owner) };
   },
 
   whyGitIsOutdated: (ctx, release, git) =>

@@ -3,7 +3,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { refusal } from "../../run/landRefusal";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
 import { ownedValues } from "../values/serviceValues";
-import { appliedRevision, substitutes, variableValue, type Kustomization } from "./fluxObjects";
+import { appliedRevision, readsSecrets, substitutes, variableValue, type Kustomization } from "./fluxObjects";
 import {
   commitOf,
   findSource,
@@ -274,7 +274,7 @@ export async function readFluxVariables(
   owner: Kustomization,
   namespace: string,
 ): Promise<ClusterVariables> {
-  const { substitute = {}, substituteFrom = [] } = owner.spec?.postBuild ?? {};
+  const { substitute = {} } = owner.spec?.postBuild ?? {};
   const maps = (await variableMaps(ctx, owner, namespace)).map(({ data }) => data);
   // The replica count is checked separately. If the Kustomization defines it inline, its parent will apply
   // the new value.
@@ -282,7 +282,8 @@ export async function readFluxVariables(
   return {
     moreVariables: Object.assign({}, ...maps, substitute) as Record<string, string>,
     ownVariables,
-    secretVariables: substituteFrom.some(({ kind }) => kind === "Secret"),
+    secretVariables: readsSecrets(owner),
+    readsSecrets: readsSecrets(owner),
     substitutes: substitutes(owner),
   };
 }
