@@ -116,7 +116,9 @@ function copyFromCluster(
     throw refusal(
       edited.location,
       `the cluster has ${clean(path.join("."))} from another place than this file, and Flux may have put a Secret's variables into it, which must not get into Git`,
-      `Move that value into this file as it is written in Git, and merge that${path === RAFT_CONFIG ? `. Before the cutover, the value is ${VALUES.standaloneConfig}` : ""}`,
+      path === RAFT_CONFIG
+        ? `Move the config in ${VALUES.standaloneConfig} into this file, whole and as it is written in Git, and merge that`
+        : "Move that value into this file, whole and as it is written in Git, and merge that",
     );
   return { path, value: isLiteral ? value : mapTexts(value, (text) => text.replaceAll("${", () => "$${")) };
 }

@@ -1,13 +1,13 @@
 import { describeOwner, ownersOf } from "../../cluster/fieldOwners";
 import type { StepContext } from "../../run/step";
-import { followedCommit, readFluxVariables, whySourceIsOutdated } from "./followedSource";
+import { followedCommit, readFluxVariables, readsSecrets, whySourceIsOutdated } from "./followedSource";
 import { reconcileKustomization, waitForIdleOwner, type RunningOwner } from "./gitRun";
 import { checkGitWithoutCheckout } from "./gitWithoutCheckout";
 import type { AppliedRelease, Comparison, Drift, Landing } from "../landing";
 import type { Release } from "../release";
 import { readRelease } from "../releaseReader";
 import { valueDifferences } from "../values/valueDifferences";
-import { appliedRevision, readsSecrets, substitutes, type Kustomization } from "./fluxObjects";
+import { appliedRevision, substitutes, type Kustomization } from "./fluxObjects";
 import { namespaceOf, ownerPath, APPLIER_LABELS, applierOf, isAppliedByResourceSet } from "./fluxOwner";
 import { commitOf, findSource, sourceOf } from "./fluxSources";
 import { helmReleaseIn, requireHelmRelease } from "./helmRelease";

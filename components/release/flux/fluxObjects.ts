@@ -85,11 +85,6 @@ export function describeReadyCondition(owner: Pick<Kustomization, "status">): st
   return ready === undefined ? "nothing yet" : `${ready.reason}: ${ready.message ?? ""}`.slice(0, 300);
 }
 
-/** Returns true if the Kustomization takes variables from a Secret. */
-export function readsSecrets({ spec }: Kustomization): boolean {
-  return spec?.postBuild?.substituteFrom?.some(({ kind }) => kind === "Secret") === true;
-}
-
 /**
  * Returns true if Flux substitutes `${...}` in the Kustomization's objects. Flux only does so if the
  * Kustomization has variables, or its strategy is "Always".

@@ -3,7 +3,7 @@ import type { KubeObject } from "../../cluster/kubeObject";
 import { refusal } from "../../run/landRefusal";
 import { differenceLine, valueDifferences } from "../values/valueDifferences";
 import { ownedValues } from "../values/serviceValues";
-import { appliedRevision, readsSecrets, substitutes, variableValue, type Kustomization } from "./fluxObjects";
+import { appliedRevision, substitutes, variableValue, type Kustomization } from "./fluxObjects";
 import {
   commitOf,
   findSource,
@@ -286,4 +286,9 @@ export async function readFluxVariables(
     readsSecrets: readsSecrets(owner),
     substitutes: substitutes(owner),
   };
+}
+
+/** Returns true if the Kustomization takes variables from a Secret. */
+export function readsSecrets({ spec }: Kustomization): boolean {
+  return spec?.postBuild?.substituteFrom?.some(({ kind }) => kind === "Secret") === true;
 }
