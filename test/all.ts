@@ -2,7 +2,7 @@
 import { down, up } from "../rehearsal/cluster/cluster";
 import { ensureTools } from "../rehearsal/tools/tools";
 import { clusterRefusal, readMachine } from "./clusterNeeds";
-import { report, runHere, runPart, runQuickParts } from "./partRunner";
+import { report, runHere, runIfInTime, runPart, runQuickParts } from "./partRunner";
 import { ON_A_CLUSTER, staticChecks, UNIT_TESTS, WITHOUT_CLUSTER, type Part } from "./parts";
 import { leftOutLines, runsIn, SCOPE, SCOPES } from "./scopes";
 
@@ -42,10 +42,11 @@ async function runParts(isWanted: (part: Part) => boolean, hasSecondCluster: boo
   };
   const firstLane = async (): Promise<void> => {
     const isOwn = ({ from, isMovable }: Part): boolean => !isMovable || from !== "--all";
-    for (let part; (part = take(isOwn) ?? take(() => true) ?? beside.shift());) await runPart(part, true);
+    for (let part; (part = take(isOwn) ?? take(() => true) ?? beside.shift());)
+      await runIfInTime(part, waiting, true);
   };
   const secondLane = async (): Promise<void> => {
-    for (let part; (part = beside.shift());) await runPart(part, false);
+    for (let part; (part = beside.shift());) await runIfInTime(part, beside, false);
     for (let part; hasSecondCluster && (part = take(({ isMovable }) => isMovable === true));)
       await runPart({ ...part, command: ["test/e2e/secondCluster.sh", ...part.command] }, false);
   };

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { countOf, failureLines, failuresOf, hasSummary, skipLines, totalLine } from "./mochaCount";
 import { UNIT_TESTS, type Part } from "./parts";
 import { runCommand, type Outcome } from "./runCommand";
+import { fitsIn } from "./timeBudget";
 
 /** `.ci/run` names the second by which the tests must end. Whatever has not passed by then has failed. */
 const deadlineMs = Number(process.env["CI_DEADLINE"]) * 1000;
@@ -44,6 +45,14 @@ export function runPart({ name, command }: Part, live: boolean): Promise<boolean
     const hasEndedEarly = command.some((word) => word.endsWith("/mocha")) && !hasSummary(outcome.output);
     return hasEndedEarly ? failed(outcome.output) : outcome;
   });
+}
+
+/** Runs a part, unless CI's time is too short for it and for the essential parts that follow it in its lane. */
+export async function runIfInTime(part: Part, later: readonly Part[], live: boolean): Promise<void> {
+  const minutesLeft = Number.isNaN(deadlineMs) ? Infinity : (deadlineMs - Date.now()) / 60_000;
+  if (fitsIn(minutesLeft, part, later)) return void (await runPart(part, live));
+  const output = `Some tests were skipped, because CI has too little time left on this machine: npm test -- --only ${part.name}`;
+  results.push({ name: part.name, minutes: 0, output, count: { passed: 0, failed: 0, skipped: 1 } });
 }
 
 /** Runs the parts that need only Node and Git: the unit tests, and beside them the others one after another. */

@@ -2,9 +2,10 @@
 import { TEST_BUILD_VERSION } from "../components/run/evidence/testBuild";
 import { TEST_BUILD_BINARY } from "../rehearsal/tools/toolList";
 import { SCENARIOS } from "./e2e/scenarios";
+import type { Timed } from "./timeBudget";
 import { ALL_DEAD_ENDS, SCENARIO, type Scope } from "./scopes";
 
-export interface Part {
+export interface Part extends Timed {
   readonly name: string;
   /** The narrowest scope that runs the part. */
   readonly from: Scope;
@@ -75,15 +76,30 @@ const RAFT_CONTRACTS = [
   "fileOrRaft/survey",
 ];
 
+/** The contract tests that run whole Pulumi programs. */
+const PULUMI_CONTRACTS = "commandPlugin|package|stage";
+
 /** These parts need no cluster, so they run while the migrations on the cluster are waiting. */
 export const WITHOUT_CLUSTER: readonly Part[] = [
-  { name: "tool-contracts", from: "--long", command: mocha("test/contract/*.test.ts", ...IN_MEMORY) },
+  {
+    name: "tool-contracts",
+    from: "--long",
+    minutes: 21,
+    command: mocha(`test/contract/!(${PULUMI_CONTRACTS}).test.ts`, ...IN_MEMORY),
+  },
+  {
+    name: "pulumi-contracts",
+    from: "--long",
+    minutes: 15,
+    command: mocha(`test/contract/@(${PULUMI_CONTRACTS}).test.ts`, ...IN_MEMORY),
+  },
   {
     name: "file-or-raft",
     from: "--long",
+    minutes: 4,
     command: mocha("test/contract/fileOrRaft/@(differences|memory|survey).test.ts", ...IN_MEMORY),
   },
-  { name: "mutations", from: "--long", command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
+  { name: "mutations", from: "--long", minutes: 8, command: mocha("test/mutations/*.test.ts", ...IN_MEMORY) },
   {
     name: "contracts-2.7",
     from: "--all",
@@ -108,10 +124,12 @@ export const WITHOUT_CLUSTER: readonly Part[] = [
 
 export const ON_A_CLUSTER: readonly Part[] = [
   { name: "cluster", from: "--cluster", command: mocha("test/e2e/cluster.test.ts") },
-  { name: "cluster-contracts", from: "--long", command: mocha("test/e2e/contract/*.test.ts") },
-  ...SCENARIOS.map(({ name, from, downloads, builds }) => ({
+  { name: "cluster-contracts", from: "--long", minutes: 7, command: mocha("test/e2e/contract/*.test.ts") },
+  ...SCENARIOS.map(({ name, from, downloads, builds, minutes, isEssential }) => ({
     name,
     from,
+    minutes,
+    isEssential,
     builds,
     command: ["env", `${SCENARIO}=${name}`, ...mocha("test/e2e/harness.ts")],
     isMovable: downloads !== true,

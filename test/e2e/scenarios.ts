@@ -4,6 +4,7 @@ import { USE_STAND_IN } from "../../rehearsal/argoCd/controller";
 import { LIGHT_LOAD } from "../../rehearsal/load/clientLoad";
 import { TEST_BUILD_BINARY } from "../../rehearsal/tools/toolList";
 import type { Scope } from "../scopes";
+import type { Timed } from "../timeBudget";
 import type { RehearsedRun } from "../support/onCluster/rehearsedRun";
 import { productionStackTests, reportTests, restartTests } from "./journeys/afterRehearsal";
 import { mergedByHand, syncedByHand } from "./journeys/argoCdUser";
@@ -16,7 +17,7 @@ import { stagingThenProduction } from "./journeys/stagingThenProduction";
 import { typicalInstallation } from "./journeys/typical";
 import { upgrade } from "./journeys/upgrade";
 
-interface Row {
+interface Row extends Timed {
   readonly name: string;
   /** The narrowest scope that runs the row. */
   readonly from: Scope;
@@ -70,6 +71,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "flux-killed",
     from: "--cluster",
+    minutes: 20,
+    isEssential: true,
     options: "--keys 200 --namespaces 3 --kill",
     stageByStage: true,
     env: { [LIGHT_LOAD]: "0" },
@@ -108,6 +111,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "manual",
     from: "--long",
+    minutes: 15,
     setUp: "docs/migrating.md with the installed package, Helm 4, the newest Node and key holders",
     until: "land",
     tests: manual,
@@ -116,6 +120,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "typical",
     from: "--long",
+    minutes: 10,
     setUp: "a new user of Argo CD with one node and a key file, who is not root",
     until: "land",
     tests: typicalInstallation,
@@ -124,6 +129,7 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "rollback-keep-writes",
     from: "--long",
+    minutes: 9,
     options: "--rollback replicas --way keep-writes --until rollback",
     until: "replicas",
     claims: [
@@ -146,6 +152,8 @@ export const SCENARIOS: readonly (Rehearsed | Scripted)[] = [
   {
     name: "raft-node-2.7",
     from: "--long",
+    minutes: 9,
+    isEssential: true,
     options:
       "--openbao 2.7.4 --carry none --mode standalone --random-ids --probe exec --seal static --delivery helm --rollback replicas",
     until: "land",
