@@ -25,11 +25,10 @@ export interface Expectation extends TrustedServer {
 /** The class is not exported, and has a private field, so only `proveTarget` can make a value of this type. */
 class ProvenTarget {
   readonly #kube: KubeReader;
+  readonly server: TrustedServer;
 
-  constructor(
-    kube: KubeReader,
-    readonly server: TrustedServer,
-  ) {
+  constructor(kube: KubeReader, server: TrustedServer) {
+    this.server = server;
     this.#kube = kube;
   }
 
@@ -42,12 +41,13 @@ export type { ProvenTarget };
 
 /** The namespace is another one, the stack has no record of its own, or the user may not read the namespace. */
 export class UnprovenTarget extends Refused {
-  constructor(
-    readonly kind: "other" | "unrecorded" | "forbidden",
-    readonly found: string,
-    remedy: readonly RemedyPart[],
-  ) {
+  readonly kind: "other" | "unrecorded" | "forbidden";
+  readonly found: string;
+
+  constructor(kind: "other" | "unrecorded" | "forbidden", found: string, remedy: readonly RemedyPart[]) {
     super(`${found}. No key or token was sent`, "F66", remedy);
+    this.kind = kind;
+    this.found = found;
   }
 }
 

@@ -94,18 +94,31 @@ export class Journal {
   private recent: { readonly map: ConfigMap; readonly requestedAt: number } | undefined;
   /** Counts the starts and ends of requests, which shows whether two of them have overlapped. */
   private events = 0;
+  private readonly kube: KubeClient;
+  private readonly namespace: string;
+  private readonly holder: string;
+  /** SHA-256 of the running program, written into each entry. */
+  private readonly program: string | undefined;
+  /** For how long a response answers later reads. Only the holder of the Lease may set it, because nobody else writes then. */
+  private readonly reuseMs: number;
+  /** The StatefulSet whose entries are written and read. @default all entries are read */
+  private readonly release: string | undefined;
 
   constructor(
-    private readonly kube: KubeClient,
-    private readonly namespace: string,
-    private readonly holder: string,
-    /** SHA-256 of the running program, written into each entry. */
-    private readonly program?: string,
-    /** For how long a response answers later reads. Only the holder of the Lease may set it, because nobody else writes then. */
-    private readonly reuseMs = 0,
-    /** The StatefulSet whose entries are written and read. @default all entries are read */
-    private readonly release?: string,
-  ) {}
+    kube: KubeClient,
+    namespace: string,
+    holder: string,
+    program?: string,
+    reuseMs = 0,
+    release?: string,
+  ) {
+    this.kube = kube;
+    this.namespace = namespace;
+    this.holder = holder;
+    this.program = program;
+    this.reuseMs = reuseMs;
+    this.release = release;
+  }
 
   async append(entry: Omit<JournalEntry, "time" | "holder" | "program" | "programVersion">): Promise<void> {
     const observed = Object.fromEntries(

@@ -133,11 +133,13 @@ export function kubeReader(config: KubeConfig): KubeReader & { close(): void } {
 
 class RestClient implements KubeClient {
   private readonly closing = new AbortController();
+  readonly config: KubeConfig;
+  private readonly transport: KubeTransport;
 
-  constructor(
-    readonly config: KubeConfig,
-    private readonly transport: KubeTransport,
-  ) {}
+  constructor(config: KubeConfig, transport: KubeTransport) {
+    this.config = config;
+    this.transport = transport;
+  }
 
   get roundTripMs(): number | undefined {
     return this.transport.quickestMs;

@@ -20,13 +20,12 @@ export class KubeError extends Error {
   override readonly name = "KubeError";
   /** Set if the API server has asked for a repetition after this time, and the request is safe to repeat. */
   declare retryAfterSeconds?: number;
-  constructor(
-    message: string,
-    readonly status: number,
-    readonly reason: string,
-    options?: ErrorOptions,
-  ) {
+  readonly status: number;
+  readonly reason: string;
+  constructor(message: string, status: number, reason: string, options?: ErrorOptions) {
     super(message, options);
+    this.status = status;
+    this.reason = reason;
   }
 }
 
@@ -86,8 +85,10 @@ export class KubeTransport {
   private readonly proxied: boolean;
   private readonly hasPlugin: boolean;
   private closed = false;
+  private readonly config: KubeConfig;
 
-  constructor(private readonly config: KubeConfig) {
+  constructor(config: KubeConfig) {
+    this.config = config;
     const server = config.getCurrentCluster()?.server;
     if (server === undefined) throw new Error(noClusterMessage(config));
     this.server = server;

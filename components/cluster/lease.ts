@@ -151,12 +151,14 @@ class HeldLease implements OwnedLease {
   private readonly collection: string;
   /** The Lease as this run last wrote it. Its uid and resourceVersion make a write fail if it has changed since. */
   private written: LeaseObject | undefined;
+  private readonly kube: KubeClient;
+  private readonly namespace: string;
+  readonly holder: string;
 
-  constructor(
-    private readonly kube: KubeClient,
-    private readonly namespace: string,
-    readonly holder: string,
-  ) {
+  constructor(kube: KubeClient, namespace: string, holder: string) {
+    this.kube = kube;
+    this.namespace = namespace;
+    this.holder = holder;
     this.collection = leasesPath(namespace);
   }
 

@@ -262,12 +262,15 @@ export function isUnusedClaim(
  */
 class CopyVolumes {
   private readonly used = new Map<string, V1Volume>();
+  private readonly set: V1StatefulSet;
+  private readonly own: readonly V1Volume[];
+  private readonly trial: TrialPod;
 
-  constructor(
-    private readonly set: V1StatefulSet,
-    private readonly own: readonly V1Volume[],
-    private readonly trial: TrialPod,
-  ) {}
+  constructor(set: V1StatefulSet, own: readonly V1Volume[], trial: TrialPod) {
+    this.set = set;
+    this.own = own;
+    this.trial = trial;
+  }
 
   ofServer({ volumeMounts = [] }: V1Container, script: V1Container): V1VolumeMount[] {
     const own = script.volumeMounts ?? [];

@@ -24,11 +24,10 @@ const ALREADY_INITIALISED = /already initiali[sz]ed/i;
  */
 export class InitHeld extends Error {
   override readonly name = "InitHeld";
-  constructor(
-    message: string,
-    readonly hazard: "F13" | "F15" | "F51" | "F57",
-  ) {
+  readonly hazard: "F13" | "F15" | "F51" | "F57";
+  constructor(message: string, hazard: "F13" | "F15" | "F51" | "F57") {
     super(message);
+    this.hazard = hazard;
   }
 }
 

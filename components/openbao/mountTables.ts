@@ -80,10 +80,13 @@ function namespaceOf(value: string): string {
 
 /** A client for OpenBao's raw storage endpoint (sys/raw). Values are base64-encoded. */
 class RawStorage {
-  constructor(
-    private readonly bao: OpenBao,
-    private readonly token: Credential,
-  ) {}
+  private readonly bao: OpenBao;
+  private readonly token: Credential;
+
+  constructor(bao: OpenBao, token: Credential) {
+    this.bao = bao;
+    this.token = token;
+  }
 
   async list(path: string): Promise<string[]> {
     const reply = await this.send("LIST", path);

@@ -144,14 +144,19 @@ export function openBaoOver(agent: http.Agent, where: string, quotaWait?: QuotaW
 
 class HttpOpenBao implements StreamingOpenBao {
   private closed = false;
+  readonly where: string;
+  private readonly agent: http.Agent;
+  private readonly host: string;
+  private readonly port: number;
+  private readonly quotaWait: QuotaWait;
 
-  constructor(
-    readonly where: string,
-    private readonly agent: http.Agent,
-    private readonly host: string,
-    private readonly port: number,
-    private readonly quotaWait = DEFAULT_QUOTA_WAIT,
-  ) {}
+  constructor(where: string, agent: http.Agent, host: string, port: number, quotaWait = DEFAULT_QUOTA_WAIT) {
+    this.where = where;
+    this.agent = agent;
+    this.host = host;
+    this.port = port;
+    this.quotaWait = quotaWait;
+  }
 
   request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
     return waitOutQuota([this.quotaWait, ...(call.quotaWait ? [call.quotaWait] : [])], async () => {

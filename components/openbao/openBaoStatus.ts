@@ -284,11 +284,10 @@ export function isUnsealPath(path: string): boolean {
  */
 export class UnexpectedReply extends Error {
   override readonly name = "UnexpectedReply";
-  constructor(
-    message: string,
-    readonly status: number,
-  ) {
+  readonly status: number;
+  constructor(message: string, status: number) {
     super(message);
+    this.status = status;
   }
 }
 

@@ -52,9 +52,11 @@ export async function readPodConfig(
 /** Thrown in place of opening a port-forward that would close the server's listener. */
 export class LoopbackDenied extends Error {
   override readonly name = "LoopbackDenied";
+  readonly peer: string;
 
-  constructor(readonly peer: string) {
+  constructor(peer: string) {
     super(describeDenial(`${peer}, from which a port-forward connects`));
+    this.peer = peer;
   }
 }
 

@@ -157,16 +157,18 @@ export class Refused extends Error {
   override readonly name: string = "Refused";
   /** Further fields for the journal entry of the refusal. */
   observed?: object;
+  readonly why: string;
+  readonly hazard: string;
+  readonly remedy: Remedy;
   /**
    * @param hazard the hazard code (see docs/codes.md), which is appended to the message
    * @param remedy what the user has to do about the cause. It does not say how to continue afterwards.
    */
-  constructor(
-    readonly why: string,
-    readonly hazard: string,
-    readonly remedy: Remedy = [],
-  ) {
+  constructor(why: string, hazard: string, remedy: Remedy = []) {
     super(`${why} [${hazard}]`);
+    this.why = why;
+    this.hazard = hazard;
+    this.remedy = remedy;
   }
 
   withFacts(facts: EveryStep | undefined): this {

@@ -22,10 +22,13 @@ export function messageText(message: string, remedy: Remedy, place: Place): stri
 
 /** Writes the messages of steps as readable text, and also as events if `withEvents` is true. */
 export class StepOutput {
-  constructor(
-    private readonly write: (text: string) => void,
-    private readonly withEvents: boolean,
-  ) {}
+  private readonly write: (text: string) => void;
+  private readonly withEvents: boolean;
+
+  constructor(write: (text: string) => void, withEvents: boolean) {
+    this.write = write;
+    this.withEvents = withEvents;
+  }
 
   /**
    * Writes one message of a step.

@@ -12,15 +12,15 @@ import { readServerLog } from "./serverPods";
 const LOG_BYTES = 1024 * 1024;
 
 export class StuckFollower extends Refused {
-  constructor(
-    readonly pod: string,
-    remedy: Remedy,
-  ) {
+  readonly pod: string;
+
+  constructor(pod: string, remedy: Remedy) {
     super(
       `${pod} was restarted before it had received all data from the leader. Its copy lacks Raft's TLS keyring, so OpenBao hangs whenever it is unsealed. The unseal key is not the cause, and another restart does not help`,
       "F42",
       remedy,
     );
+    this.pod = pod;
   }
 }
 

@@ -32,17 +32,23 @@ export abstract class MigrationStage extends pulumi.ComponentResource {
   protected readonly steps: MigrationStep[] = [];
   private readonly needed: readonly StepRecord[];
   private readonly remaining: LineId[];
+  private readonly stageName: string;
+  private readonly config: MigrationConfig;
+  /** Every step of the stage runs again when one of these values changes. */
+  private readonly rerunOn: Triggers | undefined;
 
   constructor(
     stage: PlanStage,
     type: string,
-    private readonly stageName: string,
-    private readonly config: MigrationConfig,
+    stageName: string,
+    config: MigrationConfig,
     opts?: pulumi.ComponentResourceOptions,
-    /** Every step of the stage runs again when one of these values changes. */
-    private readonly rerunOn?: Triggers,
+    rerunOn?: Triggers,
   ) {
     super(type, stageName, {}, opts);
+    this.stageName = stageName;
+    this.config = config;
+    this.rerunOn = rerunOn;
     this.needed = stepsForConfig(config);
     this.remaining = linesOfStage(stage);
   }

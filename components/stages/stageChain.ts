@@ -23,13 +23,15 @@ export class StageChain {
   /** The record of the passed stages, which the gate of another stack reads as proof of a rehearsal. */
   evidence = pulumi.output<Evidence | undefined>(undefined);
   private readonly providers: Record<string, pulumi.ProviderResource>;
+  private readonly gate: PassedGate;
+  private readonly history: readonly JournalEntry[];
+  private readonly plan: PlanParts;
 
   /** @param history all journal entries, also those from before a rollback */
-  constructor(
-    private readonly gate: PassedGate,
-    private readonly history: readonly JournalEntry[],
-    private readonly plan: PlanParts,
-  ) {
+  constructor(gate: PassedGate, history: readonly JournalEntry[], plan: PlanParts) {
+    this.gate = gate;
+    this.history = history;
+    this.plan = plan;
     this.providers = { kubernetes: clusterProvider(gate.config) };
   }
 

@@ -54,15 +54,23 @@ export function stepWaitingForValues(entries: readonly JournalEntry[]): string |
 export class ValuesMerger {
   private readonly ended = new AbortController();
   private readonly work: Promise<void>;
+  private readonly kube: KubeClient;
+  /** Delivers the given values, merged over the source server's values. */
+  private readonly merge: (values: Values) => Promise<void>;
+  private readonly replicas: number;
+  private readonly log: (line: string) => void;
 
   /** Starts following the migration's journal. */
   constructor(
-    private readonly kube: KubeClient,
-    /** Delivers the given values, merged over the source server's values. */
-    private readonly merge: (values: Values) => Promise<void>,
-    private readonly replicas: number,
-    private readonly log: (line: string) => void,
+    kube: KubeClient,
+    merge: (values: Values) => Promise<void>,
+    replicas: number,
+    log: (line: string) => void,
   ) {
+    this.kube = kube;
+    this.merge = merge;
+    this.replicas = replicas;
+    this.log = log;
     this.work = this.follow();
   }
 

@@ -19,13 +19,22 @@ import { LANDED_BRANCH } from "./landedClaims";
 export class ArgoCdReview {
   private readonly earlierClaims: Claim[] = [];
   private merged: { readonly commit: string; readonly pods: Readonly<Record<string, string>> } | undefined;
+  private readonly kube: KubeClient;
+  private readonly bare: string;
+  private readonly log: (line: string) => void;
+  private readonly oldCommits: readonly string[];
 
   private constructor(
-    private readonly kube: KubeClient,
-    private readonly bare: string,
-    private readonly log: (line: string) => void,
-    private readonly oldCommits: readonly string[],
-  ) {}
+    kube: KubeClient,
+    bare: string,
+    log: (line: string) => void,
+    oldCommits: readonly string[],
+  ) {
+    this.kube = kube;
+    this.bare = bare;
+    this.log = log;
+    this.oldCommits = oldCommits;
+  }
 
   /** Records the commits that exist before the migration. */
   static async begin(kube: KubeClient, bare: string, log: (line: string) => void): Promise<ArgoCdReview> {

@@ -66,13 +66,17 @@ export function ranSincePause(lastRun: string | undefined, journal: readonly Jou
  */
 export class FluxReview {
   private review: Review | undefined;
+  private readonly kube: KubeClient;
+  private readonly bare: string;
+  private readonly log: (line: string) => void;
+  private readonly variant: SourceVariant;
 
-  constructor(
-    private readonly kube: KubeClient,
-    private readonly bare: string,
-    private readonly log: (line: string) => void,
-    private readonly variant: SourceVariant = {},
-  ) {}
+  constructor(kube: KubeClient, bare: string, log: (line: string) => void, variant: SourceVariant = {}) {
+    this.kube = kube;
+    this.bare = bare;
+    this.log = log;
+    this.variant = variant;
+  }
 
   /**
    * Records the state while the migration waits for its Git branch to be merged, and then merges that branch.

@@ -64,8 +64,10 @@ export class KeyHolders {
   private isOneAway = false;
   /** Pods that are still sealed because one key share is missing. */
   private readonly unfinished = new Set<string>();
+  private readonly options: KeyHolderOptions;
 
-  constructor(private readonly options: KeyHolderOptions) {
+  constructor(options: KeyHolderOptions) {
+    this.options = options;
     const { folder, shares, kubeconfig, token } = options;
     this.homes = shares.map((_, at) => join(folder, `person-${at + 1}`));
     for (const home of this.homes) {

@@ -24,11 +24,12 @@ class PgpHolder {
   /** Path of the public key file, which the key holder gives to the user who runs the program. */
   readonly publicKey: string;
   private readonly folder: string;
+  readonly home: string;
+  readonly address: string;
 
-  constructor(
-    readonly home: string,
-    readonly address: string,
-  ) {
+  constructor(home: string, address: string) {
+    this.home = home;
+    this.address = address;
     this.folder = join(home, ".gnupg");
     mkdirSync(this.folder, { recursive: true, mode: 0o700 });
     this.gpg(["--quick-generate-key", address, "future-default", "default", "never"]);
@@ -90,8 +91,10 @@ export class PgpHolders {
   private previous = "";
   private isBusy = false;
   private areAway = false;
+  private readonly options: PgpHolderOptions;
 
-  constructor(private readonly options: PgpHolderOptions) {
+  constructor(options: PgpHolderOptions) {
+    this.options = options;
     const { folder, count, needed, kubeconfig } = options;
     this.holders = Array.from({ length: count }, (_, at) => {
       const home = join(folder, `pgp-${at + 1}`);

@@ -74,14 +74,17 @@ export class Likeness {
   readonly derived: Derived;
   /** The Helm values from the file beside the stack's config, including any edits by the user. */
   readonly values: Readonly<Record<string, unknown>>;
+  readonly stack: string;
+  private readonly production: Production;
+  private readonly folder: string;
+  private readonly log: Log;
 
   /** @throws Error if the rehearsal cannot imitate this server */
-  constructor(
-    readonly stack: string,
-    private readonly production: Production,
-    private readonly folder: string,
-    private readonly log: Log,
-  ) {
+  constructor(stack: string, production: Production, folder: string, log: Log) {
+    this.stack = stack;
+    this.production = production;
+    this.folder = folder;
+    this.log = log;
     try {
       this.derived = derive(production);
     } catch (cause) {

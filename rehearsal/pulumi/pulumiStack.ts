@@ -86,8 +86,10 @@ export class PulumiStack {
   readonly errors: string[] = [];
   private readonly name: string;
   private selected: Parameters<PulumiStack["select"]> | undefined;
+  private readonly options: StackOptions;
 
-  constructor(private readonly options: StackOptions) {
+  constructor(options: StackOptions) {
+    this.options = options;
     const { runDir, kubeconfig, stack = "dev", backend, env } = options;
     this.name = stack;
     this.workspace = join(runDir, "workspace");

@@ -44,12 +44,12 @@ export interface StageRun {
  */
 export class StageFailed extends Error {
   override readonly name = "StageFailed";
-  constructor(
-    readonly stage: RunStage,
-    readonly before: readonly StageRun[],
-    cause: unknown,
-  ) {
+  readonly stage: RunStage;
+  readonly before: readonly StageRun[];
+  constructor(stage: RunStage, before: readonly StageRun[], cause: unknown) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
+    this.stage = stage;
+    this.before = before;
   }
 }
 

@@ -75,13 +75,13 @@ export class KindCluster {
   private unlock: (() => void) | undefined;
   private isCreated = false;
   private removal: Promise<void> | undefined;
+  private readonly log: (line: string) => void;
+  /** True if the cluster is to stay at the end. */
+  private keep: boolean;
 
-  constructor(
-    runDir: string,
-    private readonly log: (line: string) => void,
-    /** True if the cluster is to stay at the end. */
-    private keep = false,
-  ) {
+  constructor(runDir: string, log: (line: string) => void, keep = false) {
+    this.log = log;
+    this.keep = keep;
     this.kubeconfig = join(runDir, "kubeconfig");
     this.logFile = join(runDir, "kind.log");
   }

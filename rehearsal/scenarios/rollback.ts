@@ -37,13 +37,16 @@ export class KeepingRollback implements RollbackHooks {
   private beganMs = 0;
   /** Only a source that is one Raft node gets its former values back in the rollback mode one-node. */
   private former: Installed | undefined;
+  private readonly run: Rehearsal;
+  readonly rollbackMode: WriteKeepingMode;
+  private readonly loadFile: string;
 
   /** @param loadFile the log file of the client load, which keeps writing during the rollback */
-  constructor(
-    private readonly run: Rehearsal,
-    readonly rollbackMode: WriteKeepingMode,
-    private readonly loadFile: string,
-  ) {}
+  constructor(run: Rehearsal, rollbackMode: WriteKeepingMode, loadFile: string) {
+    this.run = run;
+    this.rollbackMode = rollbackMode;
+    this.loadFile = loadFile;
+  }
 
   /** Creates the test data that must exist before the migration. */
   async prepare(): Promise<void> {

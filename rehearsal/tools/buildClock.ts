@@ -7,8 +7,11 @@ import type { ToolPart } from "./toolList";
 export class BuildClock {
   private expected = 0;
   private took = 0;
+  private readonly parts: readonly ToolPart[];
 
-  constructor(private readonly parts: readonly ToolPart[]) {}
+  constructor(parts: readonly ToolPart[]) {
+    this.parts = parts;
+  }
 
   /** Records how many seconds the build of a tool took. */
   recordBuild(part: ToolPart, seconds: number): void {

@@ -32,13 +32,13 @@ interface StoredRun extends CampaignKey, NumberedRun {
 /** The results of all campaigns with one seed. Each run is appended as one line as soon as it has ended. */
 export class CampaignResults {
   private readonly stored: StoredRun[] = [];
+  private readonly file: string;
+  private readonly key: CampaignKey;
 
   /** @param goOn continues an existing file. Otherwise, that file is renamed with its date. */
-  constructor(
-    private readonly file: string,
-    private readonly key: CampaignKey,
-    goOn: boolean,
-  ) {
+  constructor(file: string, key: CampaignKey, goOn: boolean) {
+    this.file = file;
+    this.key = key;
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     if (!existsSync(file)) return;
     if (goOn) this.stored.push(...readRuns(file));

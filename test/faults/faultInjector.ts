@@ -45,13 +45,22 @@ const REAL: InjectorActions = {
 export class FaultInjector {
   private brokenAt: number | undefined;
   private healed = false;
+  private readonly kube: KubeClient;
+  private readonly what: ClusterFault;
+  private readonly deeds: InjectorActions;
+  private readonly now: () => number;
 
   constructor(
-    private readonly kube: KubeClient,
-    private readonly what: ClusterFault,
-    private readonly deeds: InjectorActions = REAL,
-    private readonly now: () => number = Date.now,
-  ) {}
+    kube: KubeClient,
+    what: ClusterFault,
+    deeds: InjectorActions = REAL,
+    now: () => number = Date.now,
+  ) {
+    this.kube = kube;
+    this.what = what;
+    this.deeds = deeds;
+    this.now = now;
+  }
 
   get broken(): boolean {
     return this.brokenAt !== undefined;

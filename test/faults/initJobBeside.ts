@@ -31,12 +31,15 @@ const PUT_BACK =
 export class InitJobBeside implements BesideRun {
   broken = false;
   private said: InitJobWord | undefined;
+  private readonly kube: KubeClient;
+  private readonly stack: Pick<PulumiStack, "up">;
+  private readonly obey: typeof doAsTold;
 
-  constructor(
-    private readonly kube: KubeClient,
-    private readonly stack: Pick<PulumiStack, "up">,
-    private readonly obey = doAsTold,
-  ) {}
+  constructor(kube: KubeClient, stack: Pick<PulumiStack, "up">, obey = doAsTold) {
+    this.kube = kube;
+    this.stack = stack;
+    this.obey = obey;
+  }
 
   /**
    * Suspends the run until the Job has tried, because the run would otherwise always initialise the server

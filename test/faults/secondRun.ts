@@ -16,11 +16,13 @@ type Started = ReturnType<PulumiStack["startUp"]>;
 /** A second `pulumi up` of the same stage and config, from a folder and a backend of its own. */
 export class SecondRun implements BesideRun {
   protected started: Started | undefined;
+  protected readonly stack: Pick<PulumiStack, "startUp">;
+  private readonly seconds: number | undefined;
 
-  constructor(
-    protected readonly stack: Pick<PulumiStack, "startUp">,
-    private readonly seconds?: number,
-  ) {}
+  constructor(stack: Pick<PulumiStack, "startUp">, seconds?: number) {
+    this.stack = stack;
+    this.seconds = seconds;
+  }
 
   get broken(): boolean {
     return this.started !== undefined;

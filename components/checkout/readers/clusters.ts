@@ -24,8 +24,10 @@ export class Clusters {
   private readonly manifests = new Map<Node, ApplierNode[]>();
   private readonly localRoots = new Set<string>();
   private readonly possibleRoots = new Set<string>();
+  private readonly graph: Graph;
 
-  constructor(private readonly graph: Graph) {
+  constructor(graph: Graph) {
+    this.graph = graph;
     for (const node of graph.inGit) addTo(this.manifestsByName, node.applier.name, node);
     for (const node of graph.live) addTo(this.liveByName, node.applier.name, node);
     const choices = graph.live.map((live) => this.rootsOfManifests(live));

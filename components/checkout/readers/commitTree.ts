@@ -22,13 +22,16 @@ export class CommitTree {
   private readonly blobs = new Map<string, string>();
   private readonly entries = new Map<string, string[]>([["", []]]);
   private readonly texts = new Map<string, string>();
+  private readonly checkout: string;
+  private readonly id: string;
+  /** The path of the checkout in its repository. */
+  readonly prefix: string;
 
-  private constructor(
-    private readonly checkout: string,
-    private readonly id: string,
-    /** The path of the checkout in its repository. */
-    readonly prefix: string,
-  ) {}
+  private constructor(checkout: string, id: string, prefix: string) {
+    this.checkout = checkout;
+    this.id = id;
+    this.prefix = prefix;
+  }
 
   /** @throws LandRefusal if the commit cannot be read, or has more than `maxFiles` files. */
   static async open(checkout: string, ref: string, maxFiles = MAX_FILES): Promise<CommitTree> {

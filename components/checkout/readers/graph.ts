@@ -29,15 +29,24 @@ export class Graph {
   owner: ApplierNode | undefined;
   private readonly nodes = new Map<string, Node>();
   private readonly pending: (() => void)[] = [];
+  readonly tree: CommitTree;
+  readonly kustomizations: ReadonlyMap<string, Kustomization>;
+  /** The files that may have an applier. */
+  readonly manifestFiles: readonly string[];
+  /** True if Git configures the Flux Operator, which creates the root Kustomization from that. */
+  readonly hasFluxInstance: boolean;
 
   private constructor(
-    readonly tree: CommitTree,
-    readonly kustomizations: ReadonlyMap<string, Kustomization>,
-    /** The files that may have an applier. */
-    readonly manifestFiles: readonly string[],
-    /** True if Git configures the Flux Operator, which creates the root Kustomization from that. */
-    readonly hasFluxInstance: boolean,
-  ) {}
+    tree: CommitTree,
+    kustomizations: ReadonlyMap<string, Kustomization>,
+    manifestFiles: readonly string[],
+    hasFluxInstance: boolean,
+  ) {
+    this.tree = tree;
+    this.kustomizations = kustomizations;
+    this.manifestFiles = manifestFiles;
+    this.hasFluxInstance = hasFluxInstance;
+  }
 
   static async build(tree: CommitTree, objects: readonly unknown[], owner: unknown): Promise<Graph> {
     const [kustomizations, remotes, files, instances] = await Promise.all([

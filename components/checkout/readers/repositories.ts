@@ -25,14 +25,11 @@ export class Repositories {
   private readonly ownSource: string | undefined;
   private readonly urls = new Map<string, string[]>();
   private readonly foldersByName = new Map<string, string[]>();
+  private readonly tree: CommitTree;
 
   /** @param manifests the objects in Git, among them Flux's sources */
-  constructor(
-    private readonly tree: CommitTree,
-    remotes: readonly string[],
-    manifests: readonly unknown[],
-    owner: unknown,
-  ) {
+  constructor(tree: CommitTree, remotes: readonly string[], manifests: readonly unknown[], owner: unknown) {
+    this.tree = tree;
     for (const one of manifests) {
       const url = textAt(one, "spec", "url");
       if (url !== undefined) addTo(this.urls, `${textAt(one, "kind")}/${nameOf(one)}`, url);

@@ -10,8 +10,10 @@ export class TerminalWatch {
   /** Is aborted after a hang-up, or once the output cannot be written, as when `head` has read enough. */
   readonly closed: AbortSignal = this.closing.signal;
   private readonly file: string;
+  private readonly folder: string;
 
-  constructor(private readonly folder: string) {
+  constructor(folder: string) {
+    this.folder = folder;
     this.file = resolve(folder, `watcher-${process.pid}`);
     const close = (): void => {
       this.closing.abort();

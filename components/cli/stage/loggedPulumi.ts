@@ -120,8 +120,11 @@ export class PulumiLog {
   /** The byte offset in the log at which the output of the last command begins. */
   private lastFrom = 0;
   private size = 0;
+  readonly file: string;
 
-  constructor(readonly file: string) {}
+  constructor(file: string) {
+    this.file = file;
+  }
 
   /** Runs `pulumi`, and passes each of its events to `progress` as it happens. */
   async run(

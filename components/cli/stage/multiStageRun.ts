@@ -88,8 +88,11 @@ class MultiStageReview implements Review {
   private hasRehearsed = false;
   /** True if a decision has changed the config or the cluster. */
   hasDecided = false;
+  private readonly io: StageIo;
 
-  constructor(private readonly io: StageIo) {}
+  constructor(io: StageIo) {
+    this.io = io;
+  }
 
   /** Each question is asked once. After a no, the finding is shown with its other remedies. */
   async decide(decisions: readonly Decision[]): Promise<boolean> {

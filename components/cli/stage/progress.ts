@@ -68,14 +68,23 @@ export class Progress {
    * those steps later, they are already done, and are not shown again.
    */
   private readonly shown = new Set<string>();
+  private readonly output: ProgressOutput;
+  private readonly paint: Paint;
+  private readonly now: () => number;
+  /** Such a step gets a line only if it has work to do. A new stack or program looks at all of them again. */
+  private readonly isOfEarlierStage: (step: string) => boolean;
 
   constructor(
-    private readonly output: ProgressOutput,
-    private readonly paint: Paint,
-    private readonly now: () => number = () => performance.now(),
-    /** Such a step gets a line only if it has work to do. A new stack or program looks at all of them again. */
-    private readonly isOfEarlierStage: (step: string) => boolean = () => false,
-  ) {}
+    output: ProgressOutput,
+    paint: Paint,
+    now: () => number = () => performance.now(),
+    isOfEarlierStage: (step: string) => boolean = () => false,
+  ) {
+    this.output = output;
+    this.paint = paint;
+    this.now = now;
+    this.isOfEarlierStage = isOfEarlierStage;
+  }
 
   /** Processes one line of Pulumi's event log. */
   handleEventLine(json: string): void {

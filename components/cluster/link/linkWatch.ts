@@ -40,8 +40,11 @@ export class LinkWatch {
   /** The value of `nextReturn` when the Lease was last confirmed. */
   private confirmed = this.returned.signal;
   private hasEnded = false;
+  private readonly options: LinkOptions;
 
-  constructor(private readonly options: LinkOptions) {}
+  constructor(options: LinkOptions) {
+    this.options = options;
+  }
 
   /** Probes the connection while `work` runs, which also notices a loss while `work` only waits, as for Helm. */
   async during<T>(work: () => Promise<T>): Promise<T> {

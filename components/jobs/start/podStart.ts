@@ -54,12 +54,15 @@ export function explainPendingJob(ctx: StepContext, name: string): (error: unkno
 export class JobStart {
   /** The pod as it was last seen. Kubernetes removes it at the Job's deadline, but keeps its events. */
   private pod: V1Pod | undefined;
+  private readonly ctx: StepContext;
+  private readonly job: KubeObject;
+  private readonly hasStarted: (pod: V1Pod | undefined) => boolean;
 
-  constructor(
-    private readonly ctx: StepContext,
-    private readonly job: KubeObject,
-    private readonly hasStarted: (pod: V1Pod | undefined) => boolean,
-  ) {}
+  constructor(ctx: StepContext, job: KubeObject, hasStarted: (pod: V1Pod | undefined) => boolean) {
+    this.ctx = ctx;
+    this.job = job;
+    this.hasStarted = hasStarted;
+  }
 
   /**
    * Waits until the pod has started, and logs what delays it, such as a volume that does not attach (hazard F37).

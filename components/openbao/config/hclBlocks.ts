@@ -49,8 +49,10 @@ class HclParser {
   private readonly tokens: readonly HclToken[];
   private next = 0;
   private depth = 0;
+  private readonly source: string;
 
-  constructor(private readonly source: string) {
+  constructor(source: string) {
+    this.source = source;
     this.tokens = hclTokens(source);
   }
 

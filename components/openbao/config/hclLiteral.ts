@@ -6,7 +6,11 @@ import type { HclToken } from "./hclTokens";
  * source.
  */
 export class Templated {
-  constructor(readonly raw: string) {}
+  readonly raw: string;
+
+  constructor(raw: string) {
+    this.raw = raw;
+  }
 }
 
 /**

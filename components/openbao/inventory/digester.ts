@@ -8,8 +8,11 @@ const DIGEST_BYTES = 16;
  * values are only stored encrypted (lockedDigests.ts).
  */
 export class Digester {
+  private readonly key: Buffer;
+
   /** @throws Error for a key under 32 bytes. */
-  constructor(private readonly key: Buffer) {
+  constructor(key: Buffer) {
+    this.key = key;
     if (key.length < 32) {
       throw new Error(`the inventory key has ${key.length} bytes, expected at least 32 random bytes`);
     }

@@ -12,11 +12,13 @@ export class EntryCollector {
   private readonly unlisted = new Set<string>();
   private readonly leases = new Map<string, number>();
   private tokens = 0;
+  private readonly digester: Digester;
+  private readonly progress: (done: number) => void;
 
-  constructor(
-    private readonly digester: Digester,
-    private readonly progress: (done: number) => void = () => undefined,
-  ) {}
+  constructor(digester: Digester, progress: (done: number) => void = () => undefined) {
+    this.digester = digester;
+    this.progress = progress;
+  }
 
   add(note: EntryNote): void {
     const id = this.digester.entryId(note);

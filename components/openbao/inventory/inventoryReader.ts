@@ -55,14 +55,17 @@ export class InventoryReader {
   startedAt: number | undefined;
   private serverErrors = 0;
   private readonly end: number;
+  private readonly bao: OpenBao;
+  private readonly token: Credential;
+  private readonly seconds: number;
+  readonly window: ReadWindow;
 
   /** @param seconds the timeout for all requests together */
-  constructor(
-    private readonly bao: OpenBao,
-    private readonly token: Credential,
-    private readonly seconds = Infinity,
-    readonly window = new ReadWindow(),
-  ) {
+  constructor(bao: OpenBao, token: Credential, seconds = Infinity, window = new ReadWindow()) {
+    this.bao = bao;
+    this.token = token;
+    this.seconds = seconds;
+    this.window = window;
     this.end = performance.now() + seconds * 1000;
   }
 

@@ -24,23 +24,43 @@ export function readsMostValues(values: ValuesToRead): boolean {
  * and record entries.
  */
 export class InventoryWalk {
+  private readonly reader: InventoryReader;
+  private readonly digester: Digester;
+  private readonly collector: EntryCollector;
+  private readonly tasks: TaskStack;
+  /**
+   * The transit test ciphertexts of the earlier content inventory, by entry name. Undefined if there is no
+   * earlier inventory to compare with.
+   */
+  readonly probesBefore: ReadonlyMap<string, TransitProbe> | undefined;
+  readonly values: ValuesToRead;
+  readonly format: Inventory["format"];
+  /** The entries of `versionsFrom`, by name. */
+  private readonly known: ReadonlyMap<string, EntryNote>;
+  /** The namespace's path with a trailing slash, or "" for the root namespace. */
+  readonly namespace: string;
+
   constructor(
-    private readonly reader: InventoryReader,
-    private readonly digester: Digester,
-    private readonly collector: EntryCollector,
-    private readonly tasks: TaskStack,
-    /**
-     * The transit test ciphertexts of the earlier content inventory, by entry name. Undefined if there is no
-     * earlier inventory to compare with.
-     */
-    readonly probesBefore: ReadonlyMap<string, TransitProbe> | undefined,
-    readonly values: ValuesToRead,
-    readonly format: Inventory["format"],
-    /** The entries of `versionsFrom`, by name. */
-    private readonly known: ReadonlyMap<string, EntryNote>,
-    /** The namespace's path with a trailing slash, or "" for the root namespace. */
-    readonly namespace = "",
-  ) {}
+    reader: InventoryReader,
+    digester: Digester,
+    collector: EntryCollector,
+    tasks: TaskStack,
+    probesBefore: ReadonlyMap<string, TransitProbe> | undefined,
+    values: ValuesToRead,
+    format: Inventory["format"],
+    known: ReadonlyMap<string, EntryNote>,
+    namespace = "",
+  ) {
+    this.reader = reader;
+    this.digester = digester;
+    this.collector = collector;
+    this.tasks = tasks;
+    this.probesBefore = probesBefore;
+    this.values = values;
+    this.format = format;
+    this.known = known;
+    this.namespace = namespace;
+  }
 
   into(namespace: string): InventoryWalk {
     const path = namespace === "" || namespace.endsWith("/") ? namespace : `${namespace}/`;

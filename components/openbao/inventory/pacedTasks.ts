@@ -34,12 +34,13 @@ interface Options {
 export class PacedTasks extends TaskStack {
   private rules: QuotaRules | undefined;
   private earlier: Inventory | undefined;
+  private readonly reader: InventoryReader;
+  private readonly options: Options;
 
-  constructor(
-    private readonly reader: InventoryReader,
-    private readonly options: Options,
-  ) {
+  constructor(reader: InventoryReader, options: Options) {
     super();
+    this.reader = reader;
+    this.options = options;
   }
 
   /** A task that fails ends the others, whose requests might otherwise wait for a long time. */

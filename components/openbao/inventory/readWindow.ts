@@ -19,11 +19,10 @@ export class ReadWindow {
   /** The number of requests that may be in flight now. */
   parallel = AT_SERVER;
   private readonly largest: number;
+  private roundTripMs: number;
 
-  constructor(
-    private roundTripMs = 0,
-    memoryLimitBytes = Infinity,
-  ) {
+  constructor(roundTripMs = 0, memoryLimitBytes = Infinity) {
+    this.roundTripMs = roundTripMs;
     this.largest = Math.min(MAX_PORT_FORWARDS, Math.floor(memoryLimitBytes / BYTES_FOR_A_REQUEST));
   }
 

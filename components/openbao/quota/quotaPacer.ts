@@ -72,12 +72,13 @@ export class QuotaPacer {
   private readonly aborter = new AbortController();
   private running = 0;
   private timer: NodeJS.Timeout | undefined;
+  private readonly rules: QuotaRules;
+  private readonly options: PacerOptions;
 
   /** @param rules at least one quota */
-  constructor(
-    private readonly rules: QuotaRules,
-    private readonly options: PacerOptions,
-  ) {
+  constructor(rules: QuotaRules, options: PacerOptions) {
+    this.rules = rules;
+    this.options = options;
     const used = quotaFor(rules, { namespace: "", path: QUOTAS_PATH });
     const queues = [...rules.quotas, undefined].map(
       (one) => [one, new Queue(one, one === used ? EARLIER_REQUESTS : 0)] as const,

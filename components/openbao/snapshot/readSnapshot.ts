@@ -22,11 +22,10 @@ const HOUR_MS = 3_600_000;
  */
 export class SnapshotProblem extends Error {
   override readonly name = "SnapshotFault";
-  constructor(
-    message: string,
-    readonly hazard: "F28" | "F29" | "F30" | "F60" | "F65" | "F86",
-  ) {
+  readonly hazard: "F28" | "F29" | "F30" | "F60" | "F65" | "F86";
+  constructor(message: string, hazard: "F28" | "F29" | "F30" | "F60" | "F65" | "F86") {
     super(message);
+    this.hazard = hazard;
   }
 }
 

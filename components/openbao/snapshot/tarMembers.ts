@@ -42,8 +42,11 @@ export class TarReader {
    */
   private extension: string | undefined;
   private inExtension = false;
+  private readonly visitor: TarVisitor;
 
-  constructor(private readonly visitor: TarVisitor) {}
+  constructor(visitor: TarVisitor) {
+    this.visitor = visitor;
+  }
 
   /** Returns a stream that passes the archive to this reader, and fails with the reader's first error. */
   sink(): Writable {

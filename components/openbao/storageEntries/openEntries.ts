@@ -86,11 +86,15 @@ export async function openEntries(
 }
 
 class RawProbe {
-  constructor(
-    private readonly bao: OpenBao,
-    private readonly token: Credential,
-    private readonly window: ReadWindow,
-  ) {}
+  private readonly bao: OpenBao;
+  private readonly token: Credential;
+  private readonly window: ReadWindow;
+
+  constructor(bao: OpenBao, token: Credential, window: ReadWindow) {
+    this.bao = bao;
+    this.token = token;
+    this.window = window;
+  }
 
   async list(folder: string): Promise<readonly string[]> {
     const reply = await this.send("LIST", folder);

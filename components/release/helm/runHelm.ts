@@ -12,12 +12,11 @@ export interface HelmTarget extends ReleaseName {
 /** Helm failed or could not be started. The message contains the end of Helm's standard error. */
 export class HelmError extends Error {
   override readonly name = "HelmError";
+  readonly summary: string;
   /** @param summary the message without Helm's output, which may quote a rendered secret value */
-  constructor(
-    message: string,
-    readonly summary: string,
-  ) {
+  constructor(message: string, summary: string) {
     super(message);
+    this.summary = summary;
   }
 }
 

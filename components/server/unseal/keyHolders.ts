@@ -139,14 +139,19 @@ class ProgressReporter {
   private reportedProgress: number | undefined;
   private emptySince = 0;
   private silentSince = 0;
+  private readonly ctx: StepContext;
+  private readonly pod: string;
+  private readonly heading: string;
+  private readonly request: KeyHolderRequest;
+  private readonly end: number;
 
-  constructor(
-    private readonly ctx: StepContext,
-    private readonly pod: string,
-    private readonly heading: string,
-    private readonly request: KeyHolderRequest,
-    private readonly end: number,
-  ) {}
+  constructor(ctx: StepContext, pod: string, heading: string, request: KeyHolderRequest, end: number) {
+    this.ctx = ctx;
+    this.pod = pod;
+    this.heading = heading;
+    this.request = request;
+    this.end = end;
+  }
 
   /** Logs the progress if it has changed, and returns a description of it for the timeout message. */
   report(status: { readonly progress: number; readonly threshold: number } | undefined): string {

@@ -28,11 +28,13 @@ const PROGRESS_STEP = 1000;
 export class EntryProver {
   private opened = 0;
   private readonly unopened = new Set<string>();
+  private readonly ctx: StepContext<"accepted" | "namesFile">;
+  private readonly mounts: readonly Mount[];
 
-  constructor(
-    private readonly ctx: StepContext<"accepted" | "namesFile">,
-    private readonly mounts: readonly Mount[],
-  ) {}
+  constructor(ctx: StepContext<"accepted" | "namesFile">, mounts: readonly Mount[]) {
+    this.ctx = ctx;
+    this.mounts = mounts;
+  }
 
   /** @param only the mounts whose entries this server has. @default it has the isolated copy, and begins the proof */
   readonly open = async (bao: OpenBao, token: Credential, only?: readonly Mount[]): Promise<void> => {

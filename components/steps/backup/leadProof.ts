@@ -47,11 +47,12 @@ export class LeadProver implements LeadTest {
   readonly fileTests: readonly string[];
   /** The reason why each need is not proven. */
   private readonly doubts = new Map<Need, string>();
+  private readonly ctx: StepContext<"trial" | "accepted">;
+  private readonly server: ServerNeeds;
 
-  constructor(
-    private readonly ctx: StepContext<"trial" | "accepted">,
-    private readonly server: ServerNeeds,
-  ) {
+  constructor(ctx: StepContext<"trial" | "accepted">, server: ServerNeeds) {
+    this.ctx = ctx;
+    this.server = server;
     const { set, isNewServer, needs, pluginDirectory } = server;
     const paths = [
       ...needs.map(({ path }) => path),

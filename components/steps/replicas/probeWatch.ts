@@ -23,12 +23,13 @@ export class ProbeWatch {
   /** When the liveness probe of each container could first run against a standby. */
   private readonly probedSince = new Map<string, number>();
   private isFirstLook = true;
+  private readonly spec: V1Pod["spec"];
+  private readonly standbySince: number;
 
   /** @param standbySince the time (`performance.now()`) at which the pod's server was first seen unsealed */
-  constructor(
-    private readonly spec: V1Pod["spec"],
-    private readonly standbySince: number,
-  ) {
+  constructor(spec: V1Pod["spec"], standbySince: number) {
+    this.spec = spec;
+    this.standbySince = standbySince;
     const sums = probedContainers(spec).map(
       (one) => this.secondsToStop(one.startupProbe) + this.livenessSeconds(one),
     );

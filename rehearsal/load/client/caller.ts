@@ -45,12 +45,13 @@ export interface CallerOptions {
 /** An HTTP client with its own pool of connections. As in OpenBao's Go client, these stay open between calls. */
 export class Caller {
   private readonly agent: Agent;
+  readonly address: string;
+  private readonly options: CallerOptions;
 
   /** @param address HOST:PORT */
-  constructor(
-    readonly address: string,
-    private readonly options: CallerOptions,
-  ) {
+  constructor(address: string, options: CallerOptions) {
+    this.address = address;
+    this.options = options;
     const pool = { keepAlive: options.newConnections !== true, maxFreeSockets: IDLE_CONNECTIONS };
     const { trust } = options;
     this.agent = trust === undefined ? new Agent(pool) : new TlsAgent({ ...pool, secureContext: trust });

@@ -49,12 +49,15 @@ export class Encrypter {
   private leader = "";
   private keys = 0;
   private nextKeyMs = 0;
+  private readonly server: Connection;
+  private readonly settings: Encryption;
+  private readonly print: (event: TransitEvent) => void;
 
-  constructor(
-    private readonly server: Connection,
-    private readonly settings: Encryption,
-    private readonly print: (event: TransitEvent) => void,
-  ) {}
+  constructor(server: Connection, settings: Encryption, print: (event: TransitEvent) => void) {
+    this.server = server;
+    this.settings = settings;
+    this.print = print;
+  }
 
   /** Does the work that is due. The next round continues whatever a failed request has left undone. */
   async runRound(): Promise<void> {

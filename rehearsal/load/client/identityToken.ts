@@ -16,13 +16,16 @@ export interface IdentityCheck {
 /** Keeps its first identity token in memory, and has the leader validate it in each round. */
 export class IdentityTokenHolder {
   private first: string | undefined;
+  private readonly server: Connection;
+  private readonly role: string;
+  private readonly print: (check: IdentityCheck) => void;
 
   /** @param role the name of a role below identity/oidc/role */
-  constructor(
-    private readonly server: Connection,
-    private readonly role: string,
-    private readonly print: (check: IdentityCheck) => void,
-  ) {}
+  constructor(server: Connection, role: string, print: (check: IdentityCheck) => void) {
+    this.server = server;
+    this.role = role;
+    this.print = print;
+  }
 
   /** Logs nothing if a request fails, because that says nothing about the token. */
   async runRound(): Promise<void> {

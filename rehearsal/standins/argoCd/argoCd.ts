@@ -60,12 +60,14 @@ export class ArgoCdStandIn {
   private readonly applied = new Map<string, ManagedObject & { readonly owner: string | undefined }>();
   private compareAt = 0;
   private work: Promise<void> = Promise.resolve();
+  private readonly kube: KubeClient;
+  private readonly namespace: string;
+  private readonly log: (line: string) => void;
 
-  constructor(
-    private readonly kube: KubeClient,
-    private readonly namespace: string,
-    private readonly log: (line: string) => void,
-  ) {
+  constructor(kube: KubeClient, namespace: string, log: (line: string) => void) {
+    this.kube = kube;
+    this.namespace = namespace;
+    this.log = log;
     this.objects = new ManagedObjects(kube);
   }
 

@@ -28,8 +28,10 @@ export function resourceKey({ group = "", kind, namespace = "", name }: Resource
 /** Applies and compares the objects of Applications by server-side apply, under Argo CD's field manager. */
 export class ManagedObjects {
   private readonly transport: KubeTransport;
+  private readonly kube: KubeClient;
 
-  constructor(private readonly kube: KubeClient) {
+  constructor(kube: KubeClient) {
+    this.kube = kube;
     this.transport = new KubeTransport(kube.config);
   }
 

@@ -47,14 +47,18 @@ export type Outcome = "settled" | "retry" | "stalled";
 export class Pass {
   private readonly storage: ReleaseStorage;
   private written: HelmReleaseStatus;
+  private readonly tools: Tools;
+  private readonly release: HelmRelease;
+  private readonly status: HelmReleaseStatus;
+  private readonly chart: Chart;
+  private readonly values: Values;
 
-  constructor(
-    private readonly tools: Tools,
-    private readonly release: HelmRelease,
-    private readonly status: HelmReleaseStatus,
-    private readonly chart: Chart,
-    private readonly values: Values,
-  ) {
+  constructor(tools: Tools, release: HelmRelease, status: HelmReleaseStatus, chart: Chart, values: Values) {
+    this.tools = tools;
+    this.release = release;
+    this.status = status;
+    this.chart = chart;
+    this.values = values;
     this.storage = new ReleaseStorage(tools.cluster.core, releaseNamespace(release), releaseName(release));
     this.written = release.status ?? {};
   }

@@ -34,12 +34,19 @@ export class ReleaseQueue {
   private readonly entries = new Map<string, Entry>();
   private stopped = false;
   private idle: (() => void) | undefined;
+  private readonly reconcile: (namespace: string, name: string) => Promise<Next>;
+  private readonly log: (line: string) => void;
+  private readonly firstBackoffMs: number;
 
   constructor(
-    private readonly reconcile: (namespace: string, name: string) => Promise<Next>,
-    private readonly log: (line: string) => void,
-    private readonly firstBackoffMs = 750,
-  ) {}
+    reconcile: (namespace: string, name: string) => Promise<Next>,
+    log: (line: string) => void,
+    firstBackoffMs = 750,
+  ) {
+    this.reconcile = reconcile;
+    this.log = log;
+    this.firstBackoffMs = firstBackoffMs;
+  }
 
   /** Notifies the queue that a HelmRelease was listed or has changed. */
   changed(release: HelmRelease): void {

@@ -79,11 +79,15 @@ function wholeSecond(time: string): string {
 
 /** Accesses the Secrets in which Helm stores the revisions of one release. */
 export class ReleaseStorage {
-  constructor(
-    private readonly core: CoreV1Api,
-    private readonly namespace: string,
-    private readonly name: string,
-  ) {}
+  private readonly core: CoreV1Api;
+  private readonly namespace: string;
+  private readonly name: string;
+
+  constructor(core: CoreV1Api, namespace: string, name: string) {
+    this.core = core;
+    this.namespace = namespace;
+    this.name = name;
+  }
 
   /** All stored revisions, the newest first. */
   async revisions(): Promise<StoredRelease[]> {

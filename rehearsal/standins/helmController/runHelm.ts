@@ -107,12 +107,14 @@ export function forHelm4(argv: readonly string[]): string[] {
 export class Helm {
   private readonly running = new Set<ChildProcess>();
   private readonly isHelm3: boolean;
+  private readonly binary: string;
+  private readonly kubeconfig: string;
+  private readonly home: string;
 
-  constructor(
-    private readonly binary: string,
-    private readonly kubeconfig: string,
-    private readonly home: string,
-  ) {
+  constructor(binary: string, kubeconfig: string, home: string) {
+    this.binary = binary;
+    this.kubeconfig = kubeconfig;
+    this.home = home;
     const version = execFileSync(binary, ["version", "--short"], { encoding: "utf8", timeout: 20_000 });
     this.isHelm3 = version.startsWith("v3.");
   }

@@ -8,12 +8,12 @@ const requestTimeoutMs = 30_000;
 
 /** An error response from the Kubernetes API server. */
 export class ApiError extends Error {
-  constructor(
-    message: string,
-    /** The HTTP status. */
-    readonly status: number,
-  ) {
+  /** The HTTP status. */
+  readonly status: number;
+
+  constructor(message: string, status: number) {
     super(message);
+    this.status = status;
   }
 }
 

@@ -16,9 +16,12 @@ export class EarlyAddresses {
   /** The parsed results, keyed by file name, because the name is all that is known when a file is removed. */
   private readonly results = new Map<string, { uid: string; address: string }>();
   private readonly stopping = new AbortController();
+  private readonly folder: string;
 
   /** @param folder libcni's result folder, such as /var/lib/cni/results; it need not be there yet. */
-  constructor(private readonly folder: string) {}
+  constructor(folder: string) {
+    this.folder = folder;
+  }
 
   /**
    * Always true. These addresses only supplement those that the kubelet reports, so there is no need to wait

@@ -7,12 +7,14 @@ const commandTimeoutMs = 10_000;
 /** Loads nftables rulesets into the network namespace of one node, and remembers which ruleset is active. */
 export class Enforcer {
   private inForce: { ruleset: string; namespace: string } | undefined;
+  readonly node: string;
+  private readonly netns: string;
 
   /** @param netns name of the node's network namespace, as under /run/netns. */
-  constructor(
-    readonly node: string,
-    private readonly netns: string,
-  ) {}
+  constructor(node: string, netns: string) {
+    this.node = node;
+    this.netns = netns;
+  }
 
   /**
    * Loads a ruleset, unless it is already active in the network namespace. If the namespace was recreated

@@ -24,17 +24,20 @@ export class FollowedList<T extends KubernetesObject> implements Followed {
   private listed = false;
   private readonly stopping = new AbortController();
   private onChange: () => void = () => undefined;
+  private readonly api: ApiServer;
+  private readonly path: string;
+  private readonly retryMs: number;
 
   /**
    * Creates an empty cache. `run` fills it.
    * @param path the API path of the collection, such as "/api/v1/pods"
    * @param retryMs the delay before listing again after an error, in milliseconds
    */
-  constructor(
-    private readonly api: ApiServer,
-    private readonly path: string,
-    private readonly retryMs = 1_000,
-  ) {}
+  constructor(api: ApiServer, path: string, retryMs = 1_000) {
+    this.api = api;
+    this.path = path;
+    this.retryMs = retryMs;
+  }
 
   get synced(): boolean {
     return this.listed;

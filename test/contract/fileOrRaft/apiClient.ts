@@ -20,11 +20,15 @@ type Options = Pick<RequestOptions, "signal" | "localAddress"> & { headers?: Rec
  * and can abandon a request.
  */
 export class ApiClient {
-  constructor(
-    private readonly address: string,
-    private readonly token: string,
-    private readonly options: Options = {},
-  ) {}
+  private readonly address: string;
+  private readonly token: string;
+  private readonly options: Options;
+
+  constructor(address: string, token: string, options: Options = {}) {
+    this.address = address;
+    this.token = token;
+    this.options = options;
+  }
 
   with(options: Options): ApiClient {
     return new ApiClient(this.address, this.token, { ...this.options, ...options });

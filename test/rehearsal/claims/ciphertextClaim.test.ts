@@ -24,11 +24,10 @@ class Transit {
   private readonly cached = new Set<string>();
   private readonly lines: string[] = [];
   private term = 0;
+  private readonly caches: boolean;
 
-  constructor(
-    private readonly caches: boolean = false,
-    provokes: boolean = true,
-  ) {
+  constructor(caches: boolean = false, provokes: boolean = true) {
+    this.caches = caches;
     const call = (_: string, path: string, text: string = "{}") => {
       const { status, body } = this.answer(path, JSON.parse(text) as Fields);
       return Promise.resolve({ code: status, body: JSON.stringify(body) });

@@ -65,11 +65,12 @@ export class FakeArgoCd {
   private readonly commits: Values[] = [{}];
   private seconds = 0;
   private readonly standalone: string | undefined;
+  private readonly kube: FakeKube;
+  private readonly chart: ChartObjects | undefined;
 
-  constructor(
-    private readonly kube: FakeKube,
-    private readonly chart?: ChartObjects,
-  ) {
+  constructor(kube: FakeKube, chart?: ChartObjects) {
+    this.kube = kube;
+    this.chart = chart;
     this.standalone = textAt(kube.peek(CONFIG_MAP), "data", HCL);
     kube.put(APPLICATION, helmApplication());
     kube.onWrite(({ path }) => path === APPLICATION && this.reconcile());

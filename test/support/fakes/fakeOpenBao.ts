@@ -91,11 +91,13 @@ export function fakeServer(storageType: "file" | "raft", token: string): FakeSer
 export class FakeOpenBao implements OpenBao {
   readonly requests: string[] = [];
   closed = false;
+  readonly where: string;
+  private readonly server: FakeServer;
 
-  constructor(
-    readonly where: string,
-    private readonly server: FakeServer,
-  ) {}
+  constructor(where: string, server: FakeServer) {
+    this.where = where;
+    this.server = server;
+  }
 
   async request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
     this.requests.push(`${method} ${path}`);

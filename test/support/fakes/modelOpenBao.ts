@@ -64,8 +64,11 @@ export class ModelOpenBao implements OpenBao {
   readonly requests: string[] = [];
   /** HTTP statuses that replace the normal answer, by decoded path. */
   readonly planted = new Map<string, number>();
+  readonly content: ModelContent;
 
-  constructor(readonly content: ModelContent) {}
+  constructor(content: ModelContent) {
+    this.content = content;
+  }
 
   request(method: string, path: string, call: OpenBaoCall = {}): Promise<OpenBaoReply> {
     this.requests.push(`${method} ${path}`);

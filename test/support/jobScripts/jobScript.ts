@@ -64,9 +64,29 @@ export class JobScript {
   readonly disk = join(this.dir, "disk");
   /** The folder with the scripts. A test may replace it with that of an earlier release. */
   scripts = JOBS;
+  private readonly script:
+    | "auditVolume.sh"
+    | "carry.sh"
+    | "cleanup.sh"
+    | "configTrial.sh"
+    | "copyAtStart.sh"
+    | "fileCopy.sh"
+    | "finalSnapshot.sh"
+    | "guard.sh"
+    | "keyProof.sh"
+    | "nodeId.sh"
+    | "rollbackAside.sh"
+    | "setOldRaftAside.sh"
+    | "trial.sh"
+    | "trialBack.sh"
+    | "wipeFresh.sh";
+  /** Files beside the script, as name -> text. */
+  private readonly files: Readonly<Record<string, string>>;
+  /** Variables of the Job. */
+  private readonly env: Readonly<Record<string, string>>;
 
   constructor(
-    private readonly script:
+    script:
       | "auditVolume.sh"
       | "carry.sh"
       | "cleanup.sh"
@@ -82,11 +102,12 @@ export class JobScript {
       | "trial.sh"
       | "trialBack.sh"
       | "wipeFresh.sh",
-    /** Files beside the script, as name -> text. */
-    private readonly files: Readonly<Record<string, string>> = {},
-    /** Variables of the Job. */
-    private readonly env: Readonly<Record<string, string>> = {},
+    files: Readonly<Record<string, string>> = {},
+    env: Readonly<Record<string, string>> = {},
   ) {
+    this.script = script;
+    this.files = files;
+    this.env = env;
     for (const [path, text] of Object.entries({
       "core/_keyring": '{"Value":"a2V5"}',
       "core/_seal-config": '{"Value":"e30="}',

@@ -17,12 +17,11 @@ export class LoopDisk {
   private readonly image = join(this.folder, "disk");
   private readonly copies = join(this.folder, "copies");
   private readonly reading = join(this.folder, "reading");
+  private readonly data: string;
 
   /** Mounts a new disk over the folder. The disk starts with the files that the folder has. */
-  constructor(
-    private readonly data: string,
-    megabytes = 96,
-  ) {
+  constructor(data: string, megabytes = 96) {
+    this.data = data;
     for (const folder of [this.copies, this.reading]) mkdirSync(folder);
     afterTests(() => this.unmount());
     run("truncate", `--size=${megabytes}M`, this.image);

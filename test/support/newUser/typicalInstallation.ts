@@ -34,11 +34,10 @@ export class TypicalInstallation {
   /** Why the stand-in runs in place of the real Argo CD, if it does. */
   obstacle: string | undefined;
   private argoCd: { stop(): Promise<void> } | undefined;
+  private readonly kube: KubeClient;
 
-  constructor(
-    private readonly kube: KubeClient,
-    namespace: string,
-  ) {
+  constructor(kube: KubeClient, namespace: string) {
+    this.kube = kube;
     this.server = { namespace, release: "openbao" };
     this.argoNamespace = `${namespace}-argocd`;
   }

@@ -50,12 +50,14 @@ storage "file" {
 export class PluginInstallation {
   readonly namespace = `plugin-${randomBytes(2).toString("hex")}`;
   private token = "";
+  private readonly kube: KubeClient;
+  private readonly charts: string;
 
   /** @param charts a folder with one subfolder per chart */
-  constructor(
-    private readonly kube: KubeClient,
-    private readonly charts: string,
-  ) {}
+  constructor(kube: KubeClient, charts: string) {
+    this.kube = kube;
+    this.charts = charts;
+  }
 
   /** Installs a server whose plugin directory is an emptyDir, copies the plugin into its pod, and writes a note. */
   async install(): Promise<void> {

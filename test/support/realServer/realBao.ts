@@ -22,11 +22,12 @@ export class RealBao {
   private client: StreamingOpenBao | undefined;
   /** The ports stay the same after a restart, because the other nodes of a cluster know them. */
   private ports: readonly [api: number, cluster: number] | undefined;
+  readonly folder: string;
+  readonly nodeId: string;
 
-  constructor(
-    readonly folder: string,
-    readonly nodeId = "openbao-0",
-  ) {
+  constructor(folder: string, nodeId = "openbao-0") {
+    this.folder = folder;
+    this.nodeId = nodeId;
     this.data = join(folder, "data");
     mkdirSync(this.data, { recursive: true });
   }

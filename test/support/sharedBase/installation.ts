@@ -30,14 +30,14 @@ export class Installation implements Overlay {
   readonly namespace: string;
   readonly stack: PulumiStack;
   private readonly password = randomBytes(12).toString("hex");
+  private readonly kube: KubeClient;
+  readonly name: string;
+  readonly ownValues: object | undefined;
 
-  constructor(
-    private readonly kube: KubeClient,
-    runDir: string,
-    readonly name: string,
-    replicas: number,
-    readonly ownValues?: object,
-  ) {
+  constructor(kube: KubeClient, runDir: string, name: string, replicas: number, ownValues?: object) {
+    this.kube = kube;
+    this.name = name;
+    this.ownValues = ownValues;
     this.folder = `overlays/${name}`;
     this.namespace = `${name}-${randomBytes(2).toString("hex")}`;
     const config = { namespace: this.namespace, replicas };

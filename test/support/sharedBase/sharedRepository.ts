@@ -33,11 +33,10 @@ export class SharedRepository {
   readonly checkout: string;
   /** The repository on the Git server. */
   readonly bare: string;
+  private readonly overlays: readonly Overlay[];
 
-  constructor(
-    folder: string,
-    private readonly overlays: readonly Overlay[],
-  ) {
+  constructor(folder: string, overlays: readonly Overlay[]) {
+    this.overlays = overlays;
     this.checkout = join(folder, "platform");
     this.bare = join(folder, "git", "platform.git");
   }

@@ -22,11 +22,12 @@ export class FaultyProcess {
   private isDead = false;
   private onDeath!: (error: Error) => void;
   readonly death = new Promise<never>((_, reject) => (this.onDeath = reject));
+  private readonly cluster: SimulatedCluster;
+  private readonly fault: Fault | undefined;
 
-  constructor(
-    private readonly cluster: SimulatedCluster,
-    private readonly fault?: Fault,
-  ) {
+  constructor(cluster: SimulatedCluster, fault?: Fault) {
+    this.cluster = cluster;
+    this.fault = fault;
     const status = fault?.kind === "is refused" ? 403 : 0;
     this.kube = this.watched(cluster.kube, () => new KubeError("planted", status, "Planted"));
   }

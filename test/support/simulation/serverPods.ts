@@ -21,13 +21,16 @@ export class ServerPods {
   private readonly timers = new Map<number, NodeJS.Timeout>();
   private readonly logs = new Map<string, string>();
   private starts = 0;
+  private readonly fixture: GateFixture;
+  private readonly volume: Volume;
+  private readonly servers: Servers;
+  private readonly isReadyWhileSealed: boolean;
 
-  constructor(
-    private readonly fixture: GateFixture,
-    private readonly volume: Volume,
-    private readonly servers: Servers,
-    private readonly isReadyWhileSealed: boolean,
-  ) {
+  constructor(fixture: GateFixture, volume: Volume, servers: Servers, isReadyWhileSealed: boolean) {
+    this.fixture = fixture;
+    this.volume = volume;
+    this.servers = servers;
+    this.isReadyWhileSealed = isReadyWhileSealed;
     servers.onUnsealed = (pod) => {
       this.kube.patch(`${NS}/pods/${pod}`, { status: { conditions: [{ type: "Ready", status: "True" }] } });
       this.reconcile();

@@ -38,8 +38,11 @@ export class Servers {
   private readonly nonVoters = new Set<string>();
   private readonly content = new ModelOpenBao({ ...modelContent(), hasPlugin: false });
   private leader = "openbao-0";
+  private readonly hasAutoUnseal: boolean;
 
-  constructor(private readonly hasAutoUnseal: boolean) {}
+  constructor(hasAutoUnseal: boolean) {
+    this.hasAutoUnseal = hasAutoUnseal;
+  }
 
   start(pod: string, server: Omit<Server, "sealed">): void {
     this.running.set(pod, { ...server, sealed: true });

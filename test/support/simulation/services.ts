@@ -11,10 +11,12 @@ import type { Servers } from "./servers";
 const pathOf = (service: string) => `${NS}/services/${service}`;
 
 export class Services {
-  constructor(
-    private readonly kube: FakeKube,
-    private readonly servers: Servers,
-  ) {
+  private readonly kube: FakeKube;
+  private readonly servers: Servers;
+
+  constructor(kube: FakeKube, servers: Servers) {
+    this.kube = kube;
+    this.servers = servers;
     kube.answer("get", /endpointslices$/, (_path, query) => ({
       items: ["openbao", "openbao-active"]
         .filter((service) => kube.peek(pathOf(service)) !== undefined)

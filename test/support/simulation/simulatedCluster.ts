@@ -74,8 +74,10 @@ export class SimulatedCluster {
   onRaftValues: () => void = () => undefined;
   private revision = 0;
   private hasFailed = false;
+  private readonly setup: Setup;
 
-  constructor(private readonly setup: Setup) {
+  constructor(setup: Setup) {
+    this.setup = setup;
     const { kube, volume } = this;
     this.servers = new Servers(setup.unseal === "auto-unseal");
     // With the chart's default probe, a sealed server is not ready. One set-up stands for the users of another probe.

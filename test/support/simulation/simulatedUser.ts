@@ -66,11 +66,12 @@ export class SimulatedUser {
   private runs = 0;
   /** The Helm values that stage land has printed. */
   private valuesToKeep: Record<string, unknown> = {};
+  private readonly cluster: SimulatedCluster;
+  readonly config: Record<string, unknown>;
 
-  constructor(
-    private readonly cluster: SimulatedCluster,
-    readonly config: Record<string, unknown>,
-  ) {
+  constructor(cluster: SimulatedCluster, config: Record<string, unknown>) {
+    this.cluster = cluster;
+    this.config = config;
     const { client } = cluster.servers;
     const { now: _fixed, ...access } = cluster.fixture.access;
     this.access = { ...access, openBao: client, provenServer: async (pod) => client(pod) };

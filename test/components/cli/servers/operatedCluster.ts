@@ -43,8 +43,10 @@ export class OperatedCluster {
   private tag = "2.4.0";
   private revision = 0;
   private starts = 0;
+  readonly replicas: number;
 
-  constructor(readonly replicas = 3) {
+  constructor(replicas = 3) {
+    this.replicas = replicas;
     const { kube } = this.fixture;
     answerStartTests(kube);
     this.ordinals = [0, 1, 2].slice(0, replicas);
